@@ -72,6 +72,7 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_os_cert_keep(struct gn_tls_cert *out, con
 
 #define GN_TLS_CRED_TICKET_KEY 64U
 #define GN_TLS_CRED_ALPN_MAX 8U
+#define GN_TLS_CRED_ALPN_LEN_MAX 31U /* Maximum length of an ALPN name in bytes. */
 
 enum gn_tls_cred_clients {
     GN_TLS_CRED_CLIENTS_ANY,    /* Clients are not asked for a certificate. */
@@ -114,7 +115,7 @@ GN_EXPORT void gn_tls_cred_free(struct gn_tls_cred *c);
 
 /* The owner of a verified certificate. A name is empty if it is absent, does not fit or contains a NUL byte. */
 struct gn_tls_identity {
-    struct gn_slice der;   /* The certificate in DER. It is valid for as long as the exchange. */
+    struct gn_slice der;   /* The certificate in DER. It lives as long as the exchange or connection. */
     char subject[1024];    /* The distinguished name (RFC 4514), such as "CN=alice,O=Example". */
     char common_name[256]; /* The subject's first common name, such as "alice". */
     char alt_name[256];    /* The first subject alternative name that is a DNS name, an email address or a URI. */

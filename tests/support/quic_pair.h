@@ -16,7 +16,7 @@
 #include "tests/support/failing_alloc.h"
 #include "transport/quic/qengine.h"
 
-#define QUIC_PAIR_EVENT_TYPES 12U
+#define QUIC_PAIR_EVENT_TYPES (GN_QENGINE_DATAGRAM + 1U)
 
 struct quic_pair;
 

@@ -949,6 +949,8 @@ void gn_links_event(struct gn_links *l, const struct gn_qengine_event *ev)
         if (ev->conn_user)
             conn_open_waiting(ev->conn_user);
         return;
+    case GN_QENGINE_DATAGRAM: /* Nodes accept no datagrams. */
+        return;
     case GN_QENGINE_PATH_CHANGED:
         if (ev->conn_user)
             gn_link_info_moved(ev->conn_user, &ev->addr, gn_links_now(l));

@@ -446,6 +446,11 @@ void gn_qbbr_confirmed(struct gn_qbbr *b, uint64_t bytes)
     b->totals.confirmed += bytes;
 }
 
+void gn_qbbr_lost(struct gn_qbbr *b, uint64_t bytes)
+{
+    b->totals.lost += bytes;
+}
+
 uint64_t gn_qbbr_bdp(const struct gn_qbbr *b)
 {
     return bytes_within(b, b->min_rtt);

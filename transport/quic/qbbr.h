@@ -108,8 +108,10 @@ void gn_qbbr_app_limited(struct gn_qbbr *b);
 /* Records that the bytes in flight have fallen to `in_flight`. `rtt` is the RTT of the newest acknowledged packet,
  * or 0 if no acknowledgement caused the change. */
 void gn_qbbr_settled(struct gn_qbbr *b, uint64_t in_flight, gn_time_us rtt, gn_time_us now);
-/* Records that `bytes` more of a stream were acknowledged without a gap. */
+/* Records that `bytes` of a datagram, or of a stream without a gap, were acknowledged. */
 void gn_qbbr_confirmed(struct gn_qbbr *b, uint64_t bytes);
+/* Records the loss of bytes that are not retransmitted, such as datagrams. */
+void gn_qbbr_lost(struct gn_qbbr *b, uint64_t bytes);
 /* Returns the estimated bandwidth-delay product in bytes, or 0 before the first sample. */
 uint64_t gn_qbbr_bdp(const struct gn_qbbr *b);
 

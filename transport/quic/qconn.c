@@ -6,11 +6,14 @@
 
 #include "base/check.h"
 #include "base/minmax.h"
+#include "transport/quic/qdatagram.h"
+#include "transport/quic/qfinish.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qscreen.h"
 #include "transport/quic/qstream.h"
 #include "transport/quic/qtimer.h"
 #include "transport/quic/qtls.h"
+#include "transport/quic/qwhy.h"
 #include "transport/quic/qwindow.h"
 #include "transport/quic/state.h"
 #include "transport/tls/tls_cred.h"
@@ -18,6 +21,9 @@
 #define UNANSWERED_AFTER GN_SECONDS(1)
 #define GRANTED_EARLY_MAX 64U               /* A peer must not gain any number of streams by staying silent. */
 #define TLS_BYTES_MAX (UINT64_C(128) << 10) /* The most bytes of TLS messages at one encryption level. */
+/* The most received datagrams that wait for their events. Drivers deliver events after at most 15 kB of packets. */
+#define DATAGRAMS_IN_MAX 8192U
+#define DATAGRAM_FRAME_MAX 65535U /* This limit allows any frame that fits into a packet (RFC 9221 section 3). */
 
 /* ---- Closing a connection ---- */
 
@@ -33,6 +39,10 @@ static void end_streams(struct gn_qengine_link *link, bool keep)
         struct gn_qstream *s = *(struct gn_qstream **)value;
 
         s->forgotten = true;
+        if (keep && s->paused) {
+            s->paused = false;
+            gn_qstream_notify(s, 0);
+        }
         if (!keep || !gn_list_is_linked(&s->event_node)) {
             gn_qstream_free(s);
         } else {
@@ -67,6 +77,9 @@ static void end_live_state(struct gn_qengine_link *link)
     q->live--;
     gn_list_remove(&link->ready_node);
     gn_qtimer_stop(link);
+    gn_qdatagram_clear(&link->datagrams_out, q->alloc);
+    gn_alloc_free(q->alloc, link->finish);
+    link->finish = NULL;
 }
 
 void gn_qend_forget(struct gn_qengine_link *link)
@@ -89,6 +102,8 @@ void gn_qend_forget(struct gn_qengine_link *link)
     gn_list_remove(&link->event_node);
     gn_alloc_free(q->alloc, link->close_packet);
     gn_alloc_free(q->alloc, link->host);
+    gn_alloc_free(q->alloc, link->why);
+    gn_qdatagram_clear(&link->datagrams_in, q->alloc);
     (void)gn_map_remove(&q->links, &link->id);
     gn_alloc_free(q->alloc, link);
     if (gn_map_len(&q->links) == 0) {
@@ -201,6 +216,16 @@ void gn_qend_link(struct gn_qengine_link *link, const struct gn_qend *end, gn_ti
     }
 }
 
+void gn_qend_finished(struct gn_qengine_link *link, enum gn_err err, gn_time_us now)
+{
+    const struct gn_qengine_finish *f = link->finish;
+    struct gn_qend end = {.err = err};
+
+    ngtcp2_ccerr_default(&end.reason);
+    ngtcp2_ccerr_set_application_error(&end.reason, f->app_error, (const uint8_t *)f->reason, strlen(f->reason));
+    gn_qend_link(link, &end, now);
+}
+
 void gn_qend_expire(struct gn_qengine_link *link)
 {
     GN_CHECK(link->state != GN_QENGINE_LIVE);
@@ -246,6 +271,16 @@ static void read_peer_error(struct gn_qengine_link *link, struct gn_qend *end)
     } else {
         end->err = GN_E_CLOSED;
     }
+    if (end->err == GN_OK && link->finish && gn_qfinish_owes_data(link)) {
+        end->err = GN_E_CLOSED;
+    }
+    if (link->reset_received) {
+        gn_qwhy_set(link, gn_slice_str("the peer no longer knows the connection, and may have restarted"));
+    } else if (tls && cc.type != NGTCP2_CCERR_TYPE_APPLICATION) {
+        gn_qwhy_alert(link, (uint8_t)(cc.error_code & 0xffU), true, gn_slice_of(cc.reason, cc.reasonlen));
+    } else {
+        gn_qwhy_set(link, gn_slice_of(cc.reason, cc.reasonlen));
+    }
 }
 
 void gn_qend_by(struct gn_qengine_link *link, int rv, gn_time_us now)
@@ -274,6 +309,7 @@ void gn_qend_by(struct gn_qengine_link *link, int rv, gn_time_us now)
         break;
     case NGTCP2_ERR_CRYPTO:
         end.err = GN_E_REFUSED;
+        gn_qwhy_alert(link, ngtcp2_conn_get_tls_alert(link->conn), false, gn_slice_of(NULL, 0));
         ngtcp2_ccerr_set_tls_alert(&end.reason, ngtcp2_conn_get_tls_alert(link->conn), NULL, 0);
         break;
     case NGTCP2_ERR_NOMEM:
@@ -356,6 +392,7 @@ static int on_handshake_completed(ngtcp2_conn *conn, void *user)
     link->connected = true;
     link->small = ngtcp2_conn_get_remote_transport_params(conn)->max_udp_payload_size <= GN_QMTU_MIN || link->small;
     gn_qpath_connected(link);
+    gn_qtls_keep_alpn(link);
     link->resumed = gnutls_session_is_resumed(link->session) != 0;
     q->counters.handshakes_done++;
     q->counters.resumed += link->resumed;
@@ -579,13 +616,9 @@ static int on_acked(ngtcp2_conn *conn, int64_t id, uint64_t offset, uint64_t len
     return 0;
 }
 
-static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64_t app_error, void *user,
-                           void *stream_user)
+void gn_qconn_replace_stream(struct gn_qengine_link *link, int64_t id)
 {
-    struct gn_qstream *s = stream_user;
-    struct gn_qengine_link *link = user;
-
-    if (ngtcp2_conn_is_local_stream(conn, id)) {
+    if (ngtcp2_conn_is_local_stream(link->conn, id)) {
         /* Nothing to do, because the peer sets the limit for the streams that this endpoint opens. */
     } else if (ngtcp2_is_bidi_stream(id) && link->streams_granted_early > 0) {
         link->streams_granted_early--;
@@ -593,7 +626,19 @@ static int on_stream_close(ngtcp2_conn *conn, uint32_t flags, int64_t id, uint64
         link->streams_due++;
         grant_streams(link);
     } else {
-        ngtcp2_conn_extend_max_streams_uni(conn, 1);
+        ngtcp2_conn_extend_max_streams_uni(link->conn, 1);
+    }
+}
+
+static int on_stream_close(ngtcp2_conn *, uint32_t flags, int64_t id, uint64_t app_error, void *user, void *stream_user)
+{
+    struct gn_qstream *s = stream_user;
+    struct gn_qengine_link *link = user;
+
+    /* A foreign endpoint waits for the STREAM_CLOSED event. Otherwise a peer could fill any number of paused streams.
+     */
+    if (!s || !link->q->config.foreign) {
+        gn_qconn_replace_stream(link, id);
     }
     if (s) {
         gn_qmtu_forget(&s->link->path.mtu, id);
@@ -649,6 +694,36 @@ static int on_more_streams(ngtcp2_conn *conn, uint64_t max, void *user)
     return 0;
 }
 
+/* ---- Datagrams ---- */
+
+static int on_datagram(ngtcp2_conn *, uint32_t, const uint8_t *data, size_t len, void *user)
+{
+    struct gn_qengine_link *link = user;
+
+    /* Datagrams are unreliable, so one is dropped if memory is exhausted. */
+    if (gn_qdatagram_push(&link->datagrams_in, link->q->alloc, gn_slice_of(data, len), DATAGRAMS_IN_MAX)) {
+        gn_qconn_notify(link, 0);
+    }
+    return 0;
+}
+
+static int on_datagram_acked(ngtcp2_conn *, uint64_t len, void *user)
+{
+    struct gn_qengine_link *link = user;
+
+    gn_qbbr_confirmed(&link->path.bbr, len + GN_QDATAGRAM_FRAME_OVERHEAD);
+    return 0;
+}
+
+/* The congestion controller otherwise learns of loss only through retransmissions. */
+static int on_datagram_lost(ngtcp2_conn *, uint64_t len, void *user)
+{
+    struct gn_qengine_link *link = user;
+
+    gn_qbbr_lost(&link->path.bbr, len + GN_QDATAGRAM_FRAME_OVERHEAD);
+    return 0;
+}
+
 /* Counts lost packets, which ngtcp2 reports only in its qlog output. Each call carries one event, named as in
  * draft-ietf-quic-qlog-quic-events. The category before that name differs between ngtcp2's versions. */
 static void qcallback_qlog(void *user, uint32_t flags, const void *data, size_t len)
@@ -701,6 +776,9 @@ static void qcallback_fill(ngtcp2_callbacks *out, bool inbound)
     out->extend_max_stream_data = on_more_stream_data;
     out->extend_max_local_streams_bidi = on_more_streams;
     out->extend_max_local_streams_uni = on_more_streams;
+    out->recv_datagram = on_datagram;
+    out->ack_datagram = on_datagram_acked;
+    out->lost_datagram = on_datagram_lost;
 }
 
 #define PATHS 8U /* Maximum number of the peer's connection ids that ngtcp2 can store. */
@@ -848,6 +926,7 @@ static void fill_settings(struct gn_qengine_link *link, ngtcp2_settings *setting
     params->initial_max_streams_bidi = c->streams_max;
     params->initial_max_streams_uni = c->oneway_max;
     params->initial_max_stream_data_uni = gn_qwindow_share_oneway(c);
+    params->max_datagram_frame_size = c->accepts_datagrams ? DATAGRAM_FRAME_MAX : 0;
     params->max_idle_timeout = c->idle_timeout * NGTCP2_MICROSECONDS;
     if (link->small) {
         /* Advertising this limit also stops the peer's path MTU discovery. */
@@ -878,6 +957,8 @@ static enum gn_err new_link(struct gn_qengine *q, struct gn_qengine_link **out, 
     gn_list_init(&link->sendable);
     gn_list_init(&link->blocked);
     gn_list_init(&link->event_streams);
+    gn_list_init(&link->datagrams_out.list);
+    gn_list_init(&link->datagrams_in.list);
     if (gn_map_set(&q->links, &link->id, &link) != GN_OK) {
         gn_alloc_free(q->alloc, link);
         return GN_E_NO_MEMORY;

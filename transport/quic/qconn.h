@@ -51,6 +51,9 @@ void gn_qconn_add_token(struct gn_qengine_link *link, const uint8_t token[NGTCP2
 void gn_qconn_remove_token(struct gn_qengine_link *link, const uint8_t token[NGTCP2_STATELESS_RESET_TOKENLEN]);
 struct gn_qengine_link *gn_qconn_by_token(const struct gn_qengine *q, const uint8_t *packet, size_t len);
 
+/* Lets the peer replace the closed stream `id`, if the peer has opened it. */
+void gn_qconn_replace_stream(struct gn_qengine_link *link, int64_t id);
+
 /* Queues the connection for gn_qengine_send. */
 void gn_qconn_wake(struct gn_qengine_link *link);
 /* Sets GN_QENGINE_WANT_ bits and queues the connection for gn_qengine_next_event. */
@@ -70,6 +73,8 @@ struct gn_qend {
 void gn_qend_link(struct gn_qengine_link *link, const struct gn_qend *end, gn_time_us now);
 /* Closes the connection after ngtcp2 has returned the error `rv` from a read, a write or a timer. */
 void gn_qend_by(struct gn_qengine_link *link, int rv, gn_time_us now);
+/* Closes the connection with the code and the reason of link->finish. The CLOSED event reports `err`. */
+void gn_qend_finished(struct gn_qengine_link *link, enum gn_err err, gn_time_us now);
 /* Ends the closing or draining period. The connection ids are removed immediately, and the connection is freed once
  * its CLOSED event has been delivered. */
 void gn_qend_expire(struct gn_qengine_link *link);

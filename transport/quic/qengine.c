@@ -7,7 +7,9 @@
 #include "base/check.h"
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
+#include "transport/quic/qdatagram.h"
 #include "transport/quic/qevent.h"
+#include "transport/quic/qfinish.h"
 #include "transport/quic/qmemory.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qreceive.h"
@@ -365,6 +367,57 @@ enum gn_err gn_qengine_close(struct gn_qengine *q, gn_qengine_conn conn, uint64_
     return GN_OK;
 }
 
+void gn_qengine_finish(struct gn_qengine *q, gn_qengine_conn conn, uint64_t app_error, const char *reason,
+                       gn_time_us deadline, gn_time_us now)
+{
+    struct gn_qengine_link *link = find_live_link(q, conn);
+
+    GN_CHECK(q->config.foreign); /* A node's delayed acknowledgements would suspend the deadline. */
+    now = advance_clock(q, now);
+    if (link && gn_qfinish_begin(link, app_error, reason, deadline)) {
+        gn_qconn_wake(link);
+    } else if (link) {
+        gn_qend_by(link, NGTCP2_ERR_NOMEM, now);
+    }
+}
+
+void gn_qengine_abort(struct gn_qengine *q, gn_qengine_conn conn, gn_time_us now)
+{
+    struct gn_qengine_link *link = find_live_link(q, conn);
+    struct gn_qend end = {.err = GN_E_CANCELLED, .drop_streams = true};
+
+    if (link) {
+        ngtcp2_ccerr_set_transport_error(&end.reason, NGTCP2_INTERNAL_ERROR, NULL, 0);
+        gn_qend_link(link, &end, advance_clock(q, now));
+    }
+}
+
+size_t gn_qengine_datagram_max(const struct gn_qengine *q, gn_qengine_conn conn)
+{
+    const struct gn_qengine_link *link = find_live_link(q, conn);
+
+    return link ? gn_qdatagram_max(link) : 0;
+}
+
+enum gn_err gn_qengine_send_datagram(struct gn_qengine *q, gn_qengine_conn conn, struct gn_slice data)
+{
+    struct gn_qengine_link *link = find_live_link(q, conn);
+
+    if (!link) {
+        return GN_E_CLOSED;
+    }
+    const size_t max = gn_qdatagram_max(link);
+
+    if (max == 0) {
+        return GN_E_UNSUPPORTED;
+    }
+    if (data.len > max) {
+        return GN_E_LIMIT;
+    }
+    gn_qconn_wake(link);
+    return gn_qdatagram_push(&link->datagrams_out, q->alloc, data, GN_QENGINE_DATAGRAMS_MAX) ? GN_OK : GN_E_NO_MEMORY;
+}
+
 void gn_qengine_drain(struct gn_qengine *q, uint64_t app_error, gn_time_us now)
 {
     uint32_t cursor = 0;
@@ -458,6 +511,7 @@ enum gn_err gn_qengine_conn_info(const struct gn_qengine *q, struct gn_qengine_i
     out->inbound = link->inbound;
     out->connected = link->connected;
     out->resumed = link->resumed;
+    memcpy(out->alpn, link->alpn, sizeof out->alpn);
     out->closing = link->state != GN_QENGINE_LIVE;
     out->streams = gn_map_len(&link->streams);
     out->heard_at = link->heard_at;

@@ -56,6 +56,8 @@ typedef uint64_t gn_qengine_conn;
 enum gn_qengine_cc { GN_QENGINE_CC_AUTO, GN_QENGINE_CC_CUBIC, GN_QENGINE_CC_BBR };
 
 #define GN_QENGINE_CONNS_DEFAULT 1024U
+#define GN_QENGINE_ALPN_MAX 32U
+#define GN_QENGINE_REASON_MAX 255U /* Longer reasons for a close are truncated. */
 
 struct gn_qengine_config {
     uint8_t seed[32];   /* The node's Ed25519 seed. The endpoint's copy is wiped by gn_qengine_free. */
@@ -107,16 +109,16 @@ struct gn_qengine_config {
     bool no_inbound;          /* If true, inbound connections are ignored. */
     struct gn_budget *budget; /* Borrowed limits on bandwidth and connections, or NULL for no limits. */
     bool count_lost;          /* If true, counters.packets_lost is maintained, which costs CPU time for every packet. */
-    /* Borrowed ALPN protocol name of at most 32 characters (default "ghostnet/1"). Both sides must use the same
-     * name. */
+    /* Borrowed ALPN protocol name, which both sides must use. The default is "ghostnet/1", or the list in `foreign`. */
     const char *alpn;
     /* If not NULL, the endpoint uses standard QUIC with X.509 certificates instead of ghostnet's node
      * authentication, and is called "foreign". It takes a reference to these credentials, which hold a server's
-     * certificates or the certificates that a client trusts. The protocols and the ticket key in the credentials are
-     * ignored. `seed` may then be any secret, net_id is ignored, and gn_qengine_id is zero. */
+     * certificates or the certificates that a client trusts. Their ticket key is ignored. `seed` may then be any
+     * secret, net_id is ignored, and gn_qengine_id is zero. */
     struct gn_tls_cred *foreign;
     /* Number of unidirectional streams that the peer may open. The default is 0, or 16 if `foreign` is set. */
     uint32_t oneway_max;
+    bool accepts_datagrams; /* If true, the peer may send DATAGRAM frames (RFC 9221). */
 };
 
 struct gn_qengine_counters {
@@ -149,13 +151,14 @@ enum gn_qengine_event_type {
      * be closed. */
     GN_QENGINE_RELEASED,
     GN_QENGINE_STREAM_RESET, /* The peer has reset `stream` with app_error, so no more data will arrive. */
-    /* The peer has sent STOP_SENDING for `stream`, so further writes fail. This is detected when data is about to be
-     * sent. ngtcp2 provides the peer's error code only with STREAM_CLOSED. */
+    /* The peer has sent STOP_SENDING for `stream`, so further writes fail. A node detects this only when data is about
+       to be sent. app_error is then 0, and STREAM_CLOSED has the code. */
     GN_QENGINE_STREAM_STOPPED,
     /* Both directions of `stream` have ended, and app_error is the error code or 0. This is the stream's last event. */
     GN_QENGINE_STREAM_CLOSED,
     GN_QENGINE_STREAMS_MORE, /* The peer allows more streams after gn_qengine_stream_open returned GN_E_FULL. */
     GN_QENGINE_PATH_CHANGED, /* A new path to `addr` was validated, after a NAT rebinding or gn_qengine_migrate. */
+    GN_QENGINE_DATAGRAM,     /* A DATAGRAM frame with `data` has arrived. */
 };
 
 struct gn_qengine_event {
@@ -173,11 +176,14 @@ struct gn_qengine_event {
      * gn_qengine_free. */
     struct gn_slice data;
     uint64_t app_error; /* The error code that the peer's application sent. */
+    /* For a CLOSED event of a foreign endpoint, the peer's reason or the cause of a failed handshake. Otherwise NULL.
+     * It is valid for as long as `data`. */
+    const char *why;
     void *token;
     /* The reason for a CLOSED event:
      * - GN_OK: the peer closed the connection.
      * - GN_E_CANCELLED: this endpoint closed the connection.
-     * - GN_E_TIMEOUT: the handshake or the idle timer expired.
+     * - GN_E_TIMEOUT: the handshake or the idle timer expired, or gn_qengine_finish gave up.
      * - GN_E_AUTH: the peer has the wrong id or certificate.
      * - GN_E_REFUSED: the peer rejected the handshake.
      * - GN_E_MALFORMED: the peer violated the protocol.
@@ -189,6 +195,7 @@ struct gn_qengine_info {
     struct gn_id peer; /* The peer's id. For an inbound connection it is zero until the handshake completes. */
     struct gn_addr local, remote;
     bool inbound, connected, resumed, closing;
+    char alpn[GN_QENGINE_ALPN_MAX + 1];
     gn_time_us rtt, min_rtt;
     /* Time at which the last packet arrived from the peer, or 0 if none has. Between ghostnet nodes, a packet does not
      * count while the peer's acknowledgement is overdue. */
@@ -262,6 +269,16 @@ GN_MUST_CHECK enum gn_err gn_qengine_restart_path(struct gn_qengine *q, gn_qengi
  * The streams get no more events, but their lent buffers are released. Returns GN_E_CLOSED if the connection is
  * already closed. */
 enum gn_err gn_qengine_close(struct gn_qengine *q, gn_qengine_conn conn, uint64_t app_error, gn_time_us now);
+/* Works like gn_qengine_close, but first waits until the peer has acknowledged all finished streams, and keeps the
+ * pending events. The caller resets the other streams. `reason` is copied.
+ *
+ * The CLOSED event reports GN_E_TIMEOUT if nothing is acknowledged for the idle timeout, or at `deadline`. It reports
+ * GN_E_CLOSED if the peer closes before it has acknowledged the data. A further call can only shorten the deadline. */
+void gn_qengine_finish(struct gn_qengine *q, gn_qengine_conn conn, uint64_t app_error, const char *reason,
+                       gn_time_us deadline, gn_time_us now);
+/* Works like gn_qengine_close, but sends the transport error INTERNAL_ERROR, which the peer cannot mistake for an
+ * orderly close. */
+void gn_qengine_abort(struct gn_qengine *q, gn_qengine_conn conn, gn_time_us now);
 /* Closes all connections with `app_error` and rejects new connections in both directions. The final packets are
  * available from gn_qengine_send immediately. */
 void gn_qengine_drain(struct gn_qengine *q, uint64_t app_error, gn_time_us now);
@@ -291,6 +308,15 @@ void gn_qengine_set_keyed(struct gn_qengine *q, bool has_network_key);
 /* Copies the endpoint's counters to `out`. */
 void gn_qengine_counters(const struct gn_qengine *q, struct gn_qengine_counters *out);
 
+/* ---- Datagrams (RFC 9221) ---- */
+
+/* Returns the size of the largest datagram, or 0 if the peer accepts none or the connection is not established. */
+size_t gn_qengine_datagram_max(const struct gn_qengine *q, gn_qengine_conn conn);
+/* Queues a copy of `data`. If GN_QENGINE_DATAGRAMS_MAX datagrams are waiting, the oldest is dropped. Returns
+ * GN_E_CLOSED, GN_E_UNSUPPORTED if the peer accepts no datagrams, GN_E_LIMIT or GN_E_NO_MEMORY on failure. */
+GN_MUST_CHECK enum gn_err gn_qengine_send_datagram(struct gn_qengine *q, gn_qengine_conn conn, struct gn_slice data);
+#define GN_QENGINE_DATAGRAMS_MAX 64U
+
 /* ---- Streams (RFC 9000 section 2) ----
  *
  * Nodes use only bidirectional streams. The following functions return GN_E_CLOSED if the connection is closed, and
@@ -315,6 +341,10 @@ GN_MUST_CHECK enum gn_err gn_qengine_stream_write(struct gn_qengine *q, gn_qengi
  * fill the send buffer, WRITABLE follows. After GN_E_NO_MEMORY some pieces may be queued, so the stream is unusable. */
 GN_MUST_CHECK enum gn_err gn_qengine_stream_write_pieces(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream,
                                                          const struct gn_slice *pieces, size_t len, bool fin);
+/* Works like gn_qengine_stream_write, but accepts any size even if the send buffer is full. The caller limits itself
+ * with gn_qengine_stream_room. */
+GN_MUST_CHECK enum gn_err gn_qengine_stream_append(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream,
+                                                   struct gn_slice data, bool fin);
 /* Works like gn_qengine_stream_write, but does not copy `data`. Each call that returns GN_OK leads to one RELEASED
  * event with `token`, and the bytes must stay valid until that event. Returns GN_E_INVALID if `data` is empty. */
 GN_MUST_CHECK enum gn_err gn_qengine_stream_lend(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream,
@@ -332,6 +362,9 @@ uint64_t gn_qengine_stream_unacked(const struct gn_qengine *q, uint64_t *in_flig
 /* Reports that the application has processed `bytes` of received data, which allows the peer to send that many more.
  * Returns GN_E_INVALID if `bytes` exceeds the delivered and unconsumed amount. */
 enum gn_err gn_qengine_stream_consume(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint64_t bytes);
+/* Suspends or resumes the stream's STREAM_DATA events, on a foreign endpoint. STREAM_CLOSED waits for the data. When
+ * the connection ends, a paused stream delivers its data before CLOSED. */
+void gn_qengine_stream_pause(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, bool paused);
 /* Aborts sending with RESET_STREAM and `app_error`. Lent buffers are released when the stream closes. */
 enum gn_err gn_qengine_stream_reset(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, uint64_t app_error);
 /* Asks the peer to stop sending, with STOP_SENDING and `app_error`. Data that still arrives is discarded. */

@@ -70,13 +70,20 @@ enum gn_err gn_qengine_stream_open_oneway(struct gn_qengine *q, int64_t *out, gn
     return open_stream(q, out, conn, true);
 }
 
-static enum gn_err may_write(struct gn_qstream *s)
+static enum gn_err check_output_is_open(const struct gn_qstream *s)
 {
     if (s->stopped) {
         return GN_E_CANCELLED;
     }
-    if (s->out_over || s->forgotten || s->fin_wanted) {
-        return GN_E_INVALID;
+    return s->out_over || s->forgotten || s->fin_wanted ? GN_E_INVALID : GN_OK;
+}
+
+static enum gn_err may_write(struct gn_qstream *s)
+{
+    const enum gn_err err = check_output_is_open(s);
+
+    if (err != GN_OK) {
+        return err;
     }
     if (s->queued - s->acked >= gn_qstream_send_buffer(s->link)) {
         s->want_room = true;
@@ -89,6 +96,17 @@ static void wake_stream(struct gn_qstream *s)
 {
     gn_qstream_wake(s);
     gn_qconn_wake(s->link);
+}
+
+static enum gn_err append_and_wake(struct gn_qstream *s, struct gn_slice data, bool fin)
+{
+    const enum gn_err err = data.len > 0 ? gn_qstream_append(s, data) : GN_OK;
+
+    if (err == GN_OK) {
+        s->fin_wanted = fin;
+        wake_stream(s);
+    }
+    return err;
 }
 
 enum gn_err gn_qengine_stream_write(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, struct gn_slice data,
@@ -104,18 +122,20 @@ enum gn_err gn_qengine_stream_write(struct gn_qengine *q, gn_qengine_conn conn, 
         return GN_E_LIMIT;
     }
     err = may_write(s);
+    return err != GN_OK ? err : append_and_wake(s, data, fin);
+}
+
+enum gn_err gn_qengine_stream_append(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, struct gn_slice data,
+                                     bool fin)
+{
+    struct gn_qstream *s;
+    enum gn_err err = find_live_stream(q, &s, conn, stream);
+
     if (err != GN_OK) {
         return err;
     }
-    if (data.len > 0) {
-        err = gn_qstream_append(s, data);
-        if (err != GN_OK) {
-            return err;
-        }
-    }
-    s->fin_wanted = fin;
-    wake_stream(s);
-    return GN_OK;
+    err = check_output_is_open(s);
+    return err != GN_OK ? err : append_and_wake(s, data, fin);
 }
 
 enum gn_err gn_qengine_stream_write_pieces(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream,
@@ -170,21 +190,7 @@ enum gn_err gn_qengine_stream_lend(struct gn_qengine *q, gn_qengine_conn conn, i
 
 enum gn_err gn_qengine_stream_finish(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream)
 {
-    struct gn_qstream *s;
-    const enum gn_err err = find_live_stream(q, &s, conn, stream);
-
-    if (err != GN_OK) {
-        return err;
-    }
-    if (s->stopped) {
-        return GN_E_CANCELLED;
-    }
-    if (s->out_over || s->forgotten || s->fin_wanted) {
-        return GN_E_INVALID;
-    }
-    s->fin_wanted = true;
-    wake_stream(s);
-    return GN_OK;
+    return gn_qengine_stream_append(q, conn, stream, gn_slice_of(NULL, 0), true);
 }
 
 uint64_t gn_qengine_stream_room(const struct gn_qengine *q, gn_qengine_conn conn, int64_t stream)
@@ -236,7 +242,19 @@ void gn_qengine_stream_widen(struct gn_qengine *q, gn_qengine_conn conn, int64_t
 
     if (find_live_stream(q, &s, conn, stream) == GN_OK) {
         gn_qwindow_widen(s);
+        s->link->has_stream_control = true;
         gn_qconn_wake(s->link);
+    }
+}
+
+void gn_qengine_stream_pause(struct gn_qengine *q, gn_qengine_conn conn, int64_t stream, bool paused)
+{
+    struct gn_qstream *s;
+
+    GN_CHECK(q->config.foreign);
+    if (find_live_stream(q, &s, conn, stream) == GN_OK && s->paused != paused) {
+        s->paused = paused;
+        gn_qstream_notify(s, 0);
     }
 }
 
@@ -252,6 +270,7 @@ enum gn_err gn_qengine_stream_reset(struct gn_qengine *q, gn_qengine_conn conn, 
         return GN_OK;
     }
     gn_qstream_end_output(s);
+    s->link->has_stream_control = true;
     (void)ngtcp2_conn_shutdown_stream_write(s->link->conn, 0, stream, app_error);
     gn_qconn_wake(s->link);
     return GN_OK;
@@ -289,7 +308,10 @@ enum gn_err gn_qengine_stream_stop(struct gn_qengine *q, gn_qengine_conn conn, i
         return GN_OK;
     }
     gn_qstream_drop_input(s);
-    if (!s->forgotten) {
+    s->link->has_stream_control = true;
+    if (s->forgotten) {
+        gn_qstream_notify(s, 0); /* STREAM_CLOSED may have waited for paused data. */
+    } else {
         (void)ngtcp2_conn_shutdown_stream_read(s->link->conn, 0, stream, app_error);
     }
     gn_qconn_wake(s->link);

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "transport/quic/qconn.h"
+#include "transport/quic/qdatagram.h"
 #include "transport/quic/qstream.h"
 
 void gn_qevent_release(struct gn_qengine *q)
@@ -9,6 +10,12 @@ void gn_qevent_release(struct gn_qengine *q)
     if (q->lent_chunk) {
         gn_qstream_recycle(q, q->lent_chunk);
         q->lent_chunk = NULL;
+    }
+    if (q->lent_datagram || q->lent_why) {
+        gn_alloc_free(q->alloc, q->lent_datagram);
+        gn_alloc_free(q->alloc, q->lent_why);
+        q->lent_datagram = NULL;
+        q->lent_why = NULL;
     }
 }
 
@@ -22,7 +29,7 @@ static bool take_event_bit(uint32_t *bits, uint32_t bit)
 
 static bool data_event(struct gn_qstream *s, struct gn_qengine_event *out)
 {
-    if (s->in_over) {
+    if (s->in_over || s->paused) {
         return false;
     }
     const struct gn_qengine_chunk *chunk = gn_qstream_take(s);
@@ -43,6 +50,17 @@ static bool data_event(struct gn_qstream *s, struct gn_qengine_event *out)
     return true;
 }
 
+static void free_closed_stream(struct gn_qstream *s)
+{
+    struct gn_qengine_link *link = s->link;
+
+    if (link->q->config.foreign && link->state == GN_QENGINE_LIVE) {
+        gn_qconn_replace_stream(link, s->id);
+        gn_qconn_wake(link);
+    }
+    gn_qstream_free(s);
+}
+
 static bool stream_event(struct gn_qstream *s, struct gn_qengine_event *out)
 {
     out->stream = s->id;
@@ -56,12 +74,13 @@ static bool stream_event(struct gn_qstream *s, struct gn_qengine_event *out)
         out->app_error = s->reset_error;
     } else if (take_event_bit(&s->events, GN_QENGINE_WANT_STOPPED)) {
         out->type = GN_QENGINE_STREAM_STOPPED;
+        out->app_error = s->stop_error;
     } else if (take_event_bit(&s->events, GN_QENGINE_WANT_WRITABLE)) {
         out->type = GN_QENGINE_WRITABLE;
-    } else if (take_event_bit(&s->events, GN_QENGINE_WANT_STREAM_CLOSED)) {
+    } else if (!gn_qstream_has_input(s) && take_event_bit(&s->events, GN_QENGINE_WANT_STREAM_CLOSED)) {
         out->type = GN_QENGINE_STREAM_CLOSED;
         out->app_error = s->close_error;
-        gn_qstream_free(s);
+        free_closed_stream(s);
     } else {
         return false;
     }
@@ -100,12 +119,18 @@ static bool link_event(struct gn_qengine_link *link, struct gn_qengine_event *ou
         out->type = GN_QENGINE_PATH_CHANGED;
     } else if (take_event_bit(&link->events, GN_QENGINE_WANT_STREAMS)) {
         out->type = GN_QENGINE_STREAMS_MORE;
+    } else if (link->datagrams_in.len > 0) {
+        link->q->lent_datagram = gn_qdatagram_take(&link->datagrams_in);
+        out->type = GN_QENGINE_DATAGRAM;
+        out->data = gn_slice_of(link->q->lent_datagram->bytes, link->q->lent_datagram->len);
     } else if (any_stream_event(link, out)) {
         return true;
     } else if (take_event_bit(&link->events, GN_QENGINE_WANT_CLOSED)) {
         out->type = GN_QENGINE_CLOSED;
         out->err = link->err;
         out->app_error = link->app_error;
+        out->why = link->q->lent_why = link->why;
+        link->why = NULL;
         gn_qend_reported(link);
     } else {
         return false;

@@ -2,14 +2,13 @@
 
 #include <string.h>
 
+#include "transport/quic/qwhy.h"
 #include "transport/tls/os_cpu.h"
 #include "transport/tls/tls_cred.h"
 
 #define PRIORITY(ciphers) \
     "NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:" ciphers ":" \
     "-GROUP-ALL:+GROUP-X25519:+GROUP-SECP256R1:+GROUP-SECP384R1:%DISABLE_TLS13_COMPAT_MODE"
-
-#define WHY_MAX 160U
 
 enum gn_err gn_qforeign_init(struct gn_qengine *q)
 {
@@ -37,11 +36,12 @@ static int verify_foreign_peer(gnutls_session_t session)
 {
     const ngtcp2_crypto_conn_ref *ref = gnutls_session_get_ptr(session);
     struct gn_qengine_link *link = ref->user_data;
-    char why[WHY_MAX] = "";
+    char why[GN_QENGINE_REASON_MAX + 1] = "";
     const int rv = gn_tls_cred_verify(link->cred, session, link->host, why, sizeof why);
 
     if (rv != 0) {
         link->fail = GN_E_AUTH;
+        gn_qwhy_set(link, gn_slice_str(why));
         GN_LOG(link->q->config.log, GN_LOG_DEBUG, "quic.certificate.refused", GN_F_STR("reason", why));
     }
     return rv;

@@ -4,6 +4,7 @@
 
 #define TYPE_ACK 0x02U
 #define TYPE_ACK_ECN 0x03U
+#define TYPE_STOP 0x05U
 #define TYPE_STREAM 0x08U
 #define TYPE_NEW_ID 0x18U
 #define STREAM_FLAGS 0x07U
@@ -17,7 +18,6 @@ static const char *const layouts[] = {
     [0x00] = "",    /* PADDING */
     [0x01] = "",    /* PING */
     [0x04] = "vvv", /* RESET_STREAM */
-    [0x05] = "vv",  /* STOP_SENDING */
     [0x06] = "vb",  /* CRYPTO */
     [0x07] = "b",   /* NEW_TOKEN */
     [0x10] = "v",   /* MAX_DATA */
@@ -107,6 +107,10 @@ bool gn_qframe_next(struct gn_reader *r, struct gn_qframe *out)
             read_stream_frame(r, out, type);
         } else if (type == TYPE_NEW_ID) {
             read_new_id_frame(r, out);
+        } else if (type == TYPE_STOP) {
+            out->type = GN_QFRAME_STOP;
+            out->stream = read_varint(r);
+            out->app_error = read_varint(r);
         } else if (type == TYPE_ACK || type == TYPE_ACK_ECN) {
             skip_ack(r, type == TYPE_ACK_ECN);
         } else if (type < GN_ARRAY_LEN(layouts) && layouts[type]) {
@@ -117,7 +121,7 @@ bool gn_qframe_next(struct gn_reader *r, struct gn_qframe *out)
         if (r->failed) {
             *out = (struct gn_qframe){.type = GN_QFRAME_INVALID, .at = out->at};
         }
-        if (r->failed || is_stream || type == TYPE_NEW_ID) {
+        if (r->failed || is_stream || type == TYPE_NEW_ID || type == TYPE_STOP) {
             return true;
         }
     }

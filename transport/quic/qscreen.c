@@ -56,6 +56,16 @@ static struct survey survey_frames(const struct gn_qengine_link *link, struct gn
     return out;
 }
 
+/* ngtcp2 reveals STOP_SENDING only to a later write. A writer that waits for room or closes would never learn of it. */
+static void record_stop(const struct gn_qengine_link *link, const struct gn_qframe *f)
+{
+    struct gn_qstream *s = gn_qstream_find(link, (int64_t)f->stream);
+
+    if (s && !s->forgotten && !gn_qstream_is_delivered(s)) {
+        gn_qstream_stopped(s, f->app_error);
+    }
+}
+
 /* Returns false if memory runs out. */
 static bool record_frames(struct gn_qengine_link *link, uint8_t *payload, size_t len)
 {
@@ -68,6 +78,9 @@ static bool record_frames(struct gn_qengine_link *link, uint8_t *payload, size_t
 
         if (s && !gn_qgaps_add(&s->gaps, link->q->alloc, s->received, (struct gn_qgaps_range){f.begin, f.end})) {
             return false;
+        }
+        if (f.type == GN_QFRAME_STOP && link->q->config.foreign) {
+            record_stop(link, &f);
         }
         if (f.type == GN_QFRAME_INVALID) {
             payload[f.at] = FRAME_UNKNOWN; /* ngtcp2 must not read further than this screen can. */

@@ -5,6 +5,8 @@
 #include "base/check.h"
 #include "transport/budget/budget.h"
 #include "transport/quic/qconn.h"
+#include "transport/quic/qdatagram.h"
+#include "transport/quic/qfinish.h"
 #include "transport/quic/qpath.h"
 #include "transport/quic/qreceive.h"
 #include "transport/quic/qstream.h"
@@ -61,16 +63,6 @@ static bool may_send_streams(struct gn_qengine_link *link, gn_time_us now)
     return turn <= now;
 }
 
-/* Handles the peer's STOP_SENDING, to which ngtcp2 has responded with RESET_STREAM (RFC 9000 section 3.5). */
-static void on_stream_stopped(struct gn_qstream *s)
-{
-    if (!s->out_over) {
-        s->stopped = true;
-        gn_qstream_notify(s, GN_QENGINE_WANT_STOPPED);
-    }
-    gn_qstream_end_output(s);
-}
-
 /* Writes one packet with stream data. Returns its length, 0 if there is nothing to write, or a negative ngtcp2
  * error. */
 static ngtcp2_ssize write_streams(struct gn_qengine_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
@@ -116,7 +108,7 @@ static ngtcp2_ssize write_streams(struct gn_qengine_link *link, struct packet *p
         case NGTCP2_ERR_STREAM_SHUT_WR:
         case NGTCP2_ERR_STREAM_NOT_FOUND:
             GN_CHECK(s != NULL);
-            on_stream_stopped(s);
+            gn_qstream_stopped(s, 0);
             break;
         default:
             return n;
@@ -124,11 +116,61 @@ static ngtcp2_ssize write_streams(struct gn_qengine_link *link, struct packet *p
     }
 }
 
+/* Writes one packet with datagrams, and returns the same as write_streams. A datagram's id is its length, which the
+ * congestion controller needs when the datagram is acknowledged or lost. */
+static ngtcp2_ssize write_datagrams(struct gn_qengine_link *link, struct packet *p, ngtcp2_tstamp ts)
+{
+    ngtcp2_ssize n = NGTCP2_ERR_WRITE_MORE;
+
+    p->cap = GN_QMTU_MIN;
+    while (n == NGTCP2_ERR_WRITE_MORE) {
+        struct gn_qengine_datagram *d = gn_qdatagram_peek(&link->datagrams_out);
+
+        GN_CHECK(d != NULL);
+        const uint32_t flags = link->datagrams_out.len > 1 ? NGTCP2_WRITE_DATAGRAM_FLAG_MORE : 0;
+        const ngtcp2_vec vector = {.base = d->bytes, .len = d->len};
+        int accepted = 0;
+
+        n = ngtcp2_conn_writev_datagram(link->conn, &p->ps.path, &p->pi, p->data, p->cap, &accepted, flags, d->len,
+                                        &vector, d->len > 0 ? 1 : 0, ts);
+        if (accepted) {
+            p->content.fresh += d->len + GN_QDATAGRAM_FRAME_OVERHEAD;
+            link->is_datagrams_turn = false;
+            gn_alloc_free(link->q->alloc, gn_qdatagram_take(&link->datagrams_out));
+        }
+    }
+    return n;
+}
+
+/* Lets datagrams and streams take turns. Each uses the other's turn if that one has nothing to send. */
+static ngtcp2_ssize write_datagrams_or_streams(struct gn_qengine_link *link, struct packet *p, ngtcp2_tstamp ts)
+{
+    if (!link->is_datagrams_turn && next_stream(link)) {
+        const ngtcp2_ssize n = write_streams(link, p, true, ts);
+
+        link->is_datagrams_turn = n > 0;
+        if (n != 0) {
+            return n;
+        }
+    }
+    return write_datagrams(link, p, ts);
+}
+
+/* If a client offers data for the datagram that ends its handshake, ngtcp2 forgets the queued MAX_STREAM_DATA,
+ * RESET_STREAM and STOP_SENDING frames. A stream whose window was widened would then stall forever. */
+static bool must_end_handshake_first(const struct gn_qengine_link *link)
+{
+    return link->has_stream_control && !link->inbound && !link->path.has_sent_connected;
+}
+
 /* Writes one packet. The packet carries new application data only if `allowed` is true. */
 static ngtcp2_ssize write_packet(struct gn_qengine_link *link, struct packet *p, bool allowed, ngtcp2_tstamp ts)
 {
+    allowed = allowed && !must_end_handshake_first(link);
     ngtcp2_path_storage_zero(&p->ps);
-    const ngtcp2_ssize n = write_streams(link, p, allowed, ts);
+    const bool has_datagrams = allowed && link->datagrams_out.len > 0;
+    const ngtcp2_ssize n =
+        has_datagrams ? write_datagrams_or_streams(link, p, ts) : write_streams(link, p, allowed, ts);
 
     if (link->path.uses_bbr) {
         p->pi.ecn = 0; /* The BBR controller cannot see ECN marks, so packets must not be ECN-capable (RFC 8311). */
@@ -182,7 +224,7 @@ static size_t begin_train(struct gn_qengine_link *link)
 
 static bool has_data_to_send(const struct gn_qengine_link *link)
 {
-    return !gn_list_is_empty(&link->sendable);
+    return !gn_list_is_empty(&link->sendable) || link->datagrams_out.len > 0;
 }
 
 /* Suspends sending until an acknowledgement arrives or the pacer allows more. After a retransmission, ngtcp2 may
@@ -269,6 +311,7 @@ static bool delay_acknowledgement(struct gn_qengine_link *link, gn_time_us now)
 /* Builds the connection's next batch of packets. Returns true if `*out` describes a batch. */
 static bool send_link(struct gn_qengine_link *link, struct gn_udp_train *out, uint8_t *buf, size_t cap, gn_time_us now)
 {
+    enum gn_err err = GN_OK;
     int rv = 0;
 
     if (link->state == GN_QENGINE_CLOSING) {
@@ -294,6 +337,8 @@ static bool send_link(struct gn_qengine_link *link, struct gn_udp_train *out, ui
     out->len = len;
     if (rv < 0) {
         gn_qend_by(link, rv, now);
+    } else if (link->finish && gn_qfinish_is_due(link, &err)) {
+        gn_qend_finished(link, err, now);
     } else {
         gn_qtimer_rearm(link);
         if (gn_list_is_linked(&link->ready_node)) { /* The connection has more to send, so queue it after the others. */

@@ -123,6 +123,26 @@ void gn_qstream_end_output(struct gn_qstream *s)
     }
 }
 
+bool gn_qstream_is_delivered(const struct gn_qstream *s)
+{
+    return s->acked == s->queued && (s->fin_has_data || s->fin_acked);
+}
+
+void gn_qstream_stopped(struct gn_qstream *s, uint64_t app_error)
+{
+    if (!s->out_over) {
+        s->stopped = true;
+        s->stop_error = app_error;
+        gn_qstream_notify(s, GN_QENGINE_WANT_STOPPED);
+    }
+    gn_qstream_end_output(s);
+}
+
+bool gn_qstream_has_input(const struct gn_qstream *s)
+{
+    return !s->in_over && (!gn_list_is_empty(&s->chunks) || (s->fin_received && !s->fin_given));
+}
+
 void gn_qstream_drop_output(struct gn_qstream *s)
 {
     while (!gn_list_is_empty(&s->segments)) {
@@ -300,6 +320,7 @@ void gn_qstream_sent(struct gn_qstream *s, size_t len, bool fin)
     s->sent += len;
     s->link->bytes_sent += len;
     s->fin_sent = s->fin_sent || fin;
+    s->fin_has_data = s->fin_has_data || (fin && len > 0);
     while (s->cursor) {
         const struct gn_qengine_segment *segment = segment_of(s->cursor);
         const size_t left = segment->len - s->cursor_at;
@@ -340,9 +361,10 @@ static uint64_t competing_bytes(const struct gn_qstream *s)
 uint64_t gn_qstream_send_max(const struct gn_qstream *s)
 {
     const struct gn_qengine_config *c = &s->link->q->config;
-    const bool crowded = c->conn_send_buffer > 0 && competing_bytes(s) >= c->conn_send_buffer;
+    const uint64_t buffer = gn_qstream_send_buffer(s->link), growth = buffer - c->send_buffer;
+    const bool crowded = c->conn_send_buffer > 0 && competing_bytes(s) >= c->conn_send_buffer + growth;
 
-    return crowded ? c->send_buffer / CROWDED_PARTS : gn_qstream_send_buffer(s->link);
+    return crowded ? c->send_buffer / CROWDED_PARTS : buffer;
 }
 
 /* Returns the send buffer level below which GN_QENGINE_WRITABLE is reported. A buffer that has grown beyond its
@@ -359,6 +381,7 @@ void gn_qstream_acked(struct gn_qstream *s, uint64_t len)
     struct gn_list_node *n;
 
     s->acked += len;
+    s->fin_acked = s->fin_acked || len == 0; /* ngtcp2 reports no bytes only for a FIN. */
     remove_unacked(s, len);
     gn_qbbr_confirmed(&s->link->path.bbr, len);
     gn_qmtu_acked(&s->link->path.mtu, s->id, s->acked, s->link->q->now);

@@ -34,11 +34,17 @@ void gn_qstream_acked(struct gn_qstream *s, uint64_t len);
 uint64_t gn_qstream_send_max(const struct gn_qstream *s);
 /* Stops sending after a reset, and frees the copied bytes that ngtcp2 has not seen. */
 void gn_qstream_end_output(struct gn_qstream *s);
+/* Returns true if the peer is known to have acknowledged all data and the FIN. */
+bool gn_qstream_is_delivered(const struct gn_qstream *s);
+/* Handles the peer's STOP_SENDING, to which ngtcp2 responds with RESET_STREAM (RFC 9000 section 3.5). */
+void gn_qstream_stopped(struct gn_qstream *s, uint64_t app_error);
 /* Releases the whole send buffer. Call this function only after ngtcp2 has closed the stream. */
 void gn_qstream_drop_output(struct gn_qstream *s);
 
 /* Appends in-order data from ngtcp2 to the receive buffer. Returns GN_E_NO_MEMORY on failure. */
 GN_MUST_CHECK enum gn_err gn_qstream_received(struct gn_qstream *s, const uint8_t *data, size_t len, bool fin);
+/* Returns true if received data or a FIN awaits its event. */
+bool gn_qstream_has_input(const struct gn_qstream *s);
 /* Removes the next received chunk and stores it in q->lent_chunk. Returns the chunk, or NULL if there is none. */
 struct gn_qengine_chunk *gn_qstream_take(struct gn_qstream *s);
 /* Frees the receive buffer, and discards all data that arrives later. */

@@ -1,5 +1,7 @@
 #include "transport/quic/qtimer.h"
 
+#include "transport/quic/qfinish.h"
+
 void gn_qtimer_set(struct gn_qengine_link *link, gn_time_us deadline)
 {
     if (link->timed && link->deadline == deadline) {
@@ -30,6 +32,7 @@ void gn_qtimer_rearm(struct gn_qengine_link *link)
         expiry == UINT64_MAX ? GN_TIME_NEVER : gn_time_sub(expiry / NGTCP2_MICROSECONDS + 1, GN_QENGINE_EPOCH);
     gn_time_us deadline = link->held_until > 0 ? gn_time_min(due, link->held_until) : due;
 
+    deadline = gn_time_min(deadline, gn_qfinish_deadline(link));
     if (link->paced_until > 0) {
         deadline = gn_time_min(deadline, link->paced_until);
     }

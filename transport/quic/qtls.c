@@ -9,7 +9,6 @@
 #include "transport/tls/tls_cred.h"
 
 #define ALPN "ghostnet/1"
-#define ALPN_MAX 32U
 #define SPKI_PREFIX_LEN 12U
 #define SPKI_LEN (SPKI_PREFIX_LEN + GN_ID_BYTES)
 #define PKCS8_PREFIX_LEN 16U
@@ -198,9 +197,15 @@ static int on_handshake_message(gnutls_session_t session, unsigned type, unsigne
     return type == GNUTLS_HANDSHAKE_FINISHED && when == GNUTLS_HOOK_PRE ? check_extensions(session) : 0;
 }
 
-static bool set_alpn(gnutls_session_t session, const char *name)
+static bool set_alpn(const struct gn_qengine_link *link)
 {
-    uint8_t bytes[ALPN_MAX];
+    const struct gn_qengine_config *config = &link->q->config;
+
+    if (config->foreign && !config->alpn) {
+        return gn_tls_cred_apply_alpn(config->foreign, link->session);
+    }
+    const char *name = config->alpn ? config->alpn : ALPN;
+    uint8_t bytes[GN_QENGINE_ALPN_MAX];
     const size_t len = strlen(name);
 
     if (len == 0 || len > sizeof bytes) {
@@ -209,7 +214,7 @@ static bool set_alpn(gnutls_session_t session, const char *name)
     memcpy(bytes, name, len);
     const gnutls_datum_t alpn = {.data = bytes, .size = (unsigned)len};
 
-    return gnutls_alpn_set_protocols(session, &alpn, 1, GNUTLS_ALPN_MANDATORY) >= 0;
+    return gnutls_alpn_set_protocols(link->session, &alpn, 1, GNUTLS_ALPN_MANDATORY) >= 0;
 }
 
 static bool configure_server(struct gn_qengine_link *link)
@@ -255,14 +260,23 @@ enum gn_err gn_qtls_open(struct gn_qengine_link *link)
     }
     gnutls_session_set_ptr(link->session, &link->ref);
     if (gnutls_priority_set(link->session, link->q->priority) < 0 ||
-        gnutls_credentials_set(link->session, GNUTLS_CRD_CERTIFICATE, credentials_of(link)) < 0 ||
-        !set_alpn(link->session, config->alpn ? config->alpn : ALPN) || !configure_session(link)) {
+        gnutls_credentials_set(link->session, GNUTLS_CRD_CERTIFICATE, credentials_of(link)) < 0 || !set_alpn(link) ||
+        !configure_session(link)) {
         gnutls_deinit(link->session);
         link->session = NULL;
         return GN_E_CRYPTO;
     }
     gnutls_handshake_set_hook_function(link->session, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_BOTH, on_handshake_message);
     return GN_OK;
+}
+
+void gn_qtls_keep_alpn(struct gn_qengine_link *link)
+{
+    gnutls_datum_t alpn;
+
+    if (gnutls_alpn_get_selected_protocol(link->session, &alpn) >= 0 && alpn.size < sizeof link->alpn) {
+        memcpy(link->alpn, alpn.data, alpn.size);
+    }
 }
 
 void gn_qtls_send_ticket(struct gn_qengine_link *link)

@@ -21,5 +21,7 @@ GN_MUST_CHECK enum gn_err gn_qtls_open(struct gn_qengine_link *link);
 GN_MUST_CHECK enum gn_err gn_qtls_peer(const struct gn_qengine_link *link, struct gn_id *out);
 /* Sends one session ticket to the client after the handshake. A failure is ignored, because tickets are optional. */
 void gn_qtls_send_ticket(struct gn_qengine_link *link);
+/* Copies the negotiated protocol to link->alpn, which outlives the TLS session. */
+void gn_qtls_keep_alpn(struct gn_qengine_link *link);
 
 #endif

@@ -54,6 +54,28 @@ struct gn_qengine_chunk {
     uint8_t bytes[GN_QENGINE_CHUNK];
 };
 
+/* The payload of a DATAGRAM frame (RFC 9221). */
+struct gn_qengine_datagram {
+    struct gn_list_node node;
+    size_t len;
+    uint8_t bytes[];
+};
+
+struct gn_qengine_datagrams {
+    struct gn_list list; /* A list of struct gn_qengine_datagram, oldest first. */
+    uint32_t len;
+};
+
+/* A close that waits for acknowledgements; see qfinish.h. */
+struct gn_qengine_finish {
+    uint64_t app_error;
+    gn_time_us not_before;  /* Until then, acknowledgements of the peer's packets may be unsent. */
+    gn_time_us advanced_at; /* Time at which `unacked` last fell. */
+    gn_time_us deadline;
+    uint64_t unacked;
+    char reason[GN_QENGINE_REASON_MAX + 1];
+};
+
 enum {
     GN_QENGINE_WANT_OPENED = 1U << 0,
     GN_QENGINE_WANT_WRITABLE = 1U << 1,
@@ -83,9 +105,12 @@ struct gn_qstream {
     gn_time_us stuck_since; /* See gn_qengine_has_stuck_stream. It is 0 until that function has found the stream. */
     uint32_t urgency;
     bool fin_wanted, fin_sent;
-    bool out_over; /* True if this side reset the stream or the peer stopped it. */
+    bool fin_has_data; /* The FIN was sent with the last bytes, so one acknowledgement covers both. */
+    bool fin_acked;    /* A FIN that was sent without data has been acknowledged. */
+    bool out_over;     /* True if this side reset the stream or the peer stopped it. */
     bool want_room;
     bool stopped;
+    uint64_t stop_error;
     /* State of the receiving direction. */
     struct gn_list chunks; /* Undelivered data, as a list of struct gn_qengine_chunk. */
     uint64_t received, given, consumed;
@@ -99,6 +124,7 @@ struct gn_qstream {
     gn_time_us granted_at; /* Time at which the peer's flow control window was last extended. */
     uint64_t reset_error;
     bool fin_received, fin_given;
+    bool paused;
     bool in_over;   /* True if this side stopped the stream or the peer reset it. Further data is discarded. */
     bool forgotten; /* True if ngtcp2 has closed the stream. */
 };
@@ -161,10 +187,16 @@ struct gn_qengine_link {
     bool confirmed; /* True if the server has confirmed the handshake of an outbound connection. */
     bool small;     /* True if the connection was dialled with gn_qengine_dial_small. */
     bool reset_received;
-    bool streams_wanted; /* True if opening a stream failed, so that STREAMS_MORE must be reported later. */
-    enum gn_err fail;    /* The error that made one of the ngtcp2 callbacks fail, or GN_OK. */
-    enum gn_err err;     /* The error that the CLOSED event reports. */
+    bool has_stream_control; /* True once a stream has been widened, reset or stopped. */
+    bool streams_wanted;     /* True if opening a stream failed, so that STREAMS_MORE must be reported later. */
+    enum gn_err fail;        /* The error that made one of the ngtcp2 callbacks fail, or GN_OK. */
+    enum gn_err err;         /* The error that the CLOSED event reports. */
     uint64_t app_error;
+    char *why; /* The text of the CLOSED event, or NULL. The connection owns the string. */
+    char alpn[GN_QENGINE_ALPN_MAX + 1];
+    struct gn_qengine_finish *finish; /* NULL until gn_qengine_finish is called. */
+    struct gn_qengine_datagrams datagrams_out, datagrams_in;
+    bool is_datagrams_turn;  /* True if stream data was sent more recently than a datagram. */
     struct gn_map streams;   /* Maps a stream id to its struct gn_qstream pointer. */
     struct gn_list sendable; /* Sorted by urgency. */
     struct gn_list blocked, event_streams;
@@ -243,7 +275,9 @@ struct gn_qengine {
     uint32_t chunks_free_len;
     /* The receive buffer chunk that the data of the most recent event points into. */
     struct gn_qengine_chunk *lent_chunk;
-    struct gn_list replies; /* Queued Retry, Version Negotiation and stateless reset packets. */
+    struct gn_qengine_datagram *lent_datagram; /* The same for a DATAGRAM event. */
+    char *lent_why;                            /* The same for the text of a CLOSED event. */
+    struct gn_list replies;                    /* Queued Retry, Version Negotiation and stateless reset packets. */
     uint32_t replies_len;
     /* Holds a packet that did not fit into the current batch and is sent with the next batch. GN_QENGINE_PAYLOAD_MAX
      * bytes are allocated on first use. */

@@ -15,7 +15,7 @@ struct gn_uv_quic {
      * time. */
     bool now_is_fresh;
     size_t undelivered; /* Bytes that were received since events were last delivered. */
-    bool pumping, closing;
+    bool pumping, scheduled, closing;
     void (*closed)(void *data);
     void *closed_data;
 };
@@ -104,6 +104,7 @@ void gn_uv_quic_pump(struct gn_uv_quic *g)
         return;
     }
     g->pumping = true;
+    g->scheduled = false;
     g->now_is_fresh = false;
     now = gn_uv_quic_now();
     for (unsigned i = 0; i < ROUNDS_MAX && any; i++) {
@@ -119,6 +120,15 @@ void gn_uv_quic_pump(struct gn_uv_quic *g)
     g->pumping = false;
     if (!g->closing) {
         arm_quic_timer(g, now, any);
+    }
+}
+
+void gn_uv_quic_schedule(struct gn_uv_quic *g)
+{
+    /* Packets are sent after every delivery of events. */
+    if (!g->pumping && !g->scheduled && !g->closing) {
+        g->scheduled = true;
+        (void)uv_timer_start(&g->timer, on_timer, 0, 0);
     }
 }
 

@@ -132,17 +132,6 @@ static ssize_t push_tls_output(gnutls_transport_ptr_t ptr, const giovec_t *iov, 
 
 /* ---- Creation and destruction ---- */
 
-static bool set_alpn(struct gn_tls *t)
-{
-    gnutls_datum_t names[GN_TLS_CRED_ALPN_MAX];
-    struct gn_tls_cred *c = t->cred;
-    for (size_t i = 0; i < c->alpn_len; i++)
-        names[i] = (gnutls_datum_t){.data = (unsigned char *)c->alpn[i], .size = (unsigned)strlen(c->alpn[i])};
-    /* A server rejects a client that offers only unsupported protocols (RFC 7301 section 3.2). */
-    const unsigned flags = c->server ? GNUTLS_ALPN_MANDATORY | GNUTLS_ALPN_SERVER_PRECEDENCE : 0;
-    return c->alpn_len == 0 || gnutls_alpn_set_protocols(t->session, names, (unsigned)c->alpn_len, flags) >= 0;
-}
-
 static bool configure_server(struct gn_tls *t)
 {
     (void)gn_tls_cred_ask_client(t->cred, t->session);
@@ -177,7 +166,8 @@ static enum gn_err configure_tls(struct gn_tls *t, const char *host, struct gn_s
     gnutls_transport_set_vec_push_function(t->session, push_tls_output);
     gnutls_handshake_set_max_packet_length(t->session, MESSAGE_MAX);
     if (gnutls_priority_set(t->session, t->cred->priority) < 0 ||
-        gnutls_credentials_set(t->session, GNUTLS_CRD_CERTIFICATE, t->cred->x509) < 0 || !set_alpn(t))
+        gnutls_credentials_set(t->session, GNUTLS_CRD_CERTIFICATE, t->cred->x509) < 0 ||
+        !gn_tls_cred_apply_alpn(t->cred, t->session))
         return GN_E_NO_MEMORY;
     if (!t->cred->server)
         return configure_client(t, host, ticket);

@@ -183,6 +183,26 @@ void gn_tls_cred_default_alpn(struct gn_tls_cred *c, const char *const *names, s
     GN_CHECK(!err);
 }
 
+bool gn_tls_cred_apply_alpn(const struct gn_tls_cred *c, gnutls_session_t session)
+{
+    gnutls_datum_t names[GN_TLS_CRED_ALPN_MAX];
+    for (size_t i = 0; i < c->alpn_len; i++)
+        names[i] = gn_tls_datum(gn_slice_str(c->alpn[i]));
+    /* A server rejects a client that offers only unsupported protocols (RFC 7301 section 3.2). */
+    const unsigned flags = c->server ? GNUTLS_ALPN_MANDATORY | GNUTLS_ALPN_SERVER_PRECEDENCE : 0;
+    return c->alpn_len == 0 || gnutls_alpn_set_protocols(session, names, (unsigned)c->alpn_len, flags) >= 0;
+}
+
+bool gn_tls_cred_has_alpn(const struct gn_tls_cred *c)
+{
+    return c->alpn_len > 0;
+}
+
+bool gn_tls_cred_is_server(const struct gn_tls_cred *c)
+{
+    return c->server;
+}
+
 bool gn_tls_cred_is_for(const struct gn_tls_cred *c, struct gn_slice host)
 {
     char name[GN_TLS_HOST_MAX];

@@ -23,8 +23,12 @@
 struct gnutls_certificate_credentials_st; /* Forward declarations of two GnuTLS types. */
 struct gnutls_session_int;
 /* Sets the ALPN names if the configuration had none. Aborts if there are more than GN_TLS_CRED_ALPN_MAX names or a
- * name is not 1 to 15 bytes long. */
+ * name is empty or too long. */
 void gn_tls_cred_default_alpn(struct gn_tls_cred *c, const char *const *names, size_t len);
+/* Makes `session` offer the ALPN names, or choose among them in their order. Returns false on failure. */
+bool gn_tls_cred_apply_alpn(const struct gn_tls_cred *c, struct gnutls_session_int *session);
+bool gn_tls_cred_has_alpn(const struct gn_tls_cred *c);
+bool gn_tls_cred_is_server(const struct gn_tls_cred *c);
 
 /* Returns true if one of the server's certificates is valid for `host`, by the rules that clients use (RFC 6125).
  * `host` is a DNS name or an IP address without brackets. */

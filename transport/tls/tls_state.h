@@ -22,7 +22,7 @@ struct gn_tls_cred {
     gnutls_certificate_credentials_t x509;
     gnutls_priority_t priority;
     gnutls_datum_t ticket_key; /* Server only: the key that encrypts session tickets. */
-    char alpn[GN_TLS_CRED_ALPN_MAX][16];
+    char alpn[GN_TLS_CRED_ALPN_MAX][GN_TLS_CRED_ALPN_LEN_MAX + 1];
     size_t alpn_len;
 };
 

@@ -8,12 +8,10 @@
 
 #include "base/check.h"
 #include "base/delay.h"
-#include "base/os_random.h"
 #include "transport/http/client/rules/alt_svc.h"
 #include "transport/http/client/session/session_h3.h"
 #include "transport/http/client/uv_http_state.h"
-#include "transport/quic/uv_quic.h"
-#include "transport/udp/demux.h"
+#include "transport/quic/uv_qport.h"
 
 #define HEAD_START GN_MS(250)
 #define BACKOFF_FIRST GN_MINUTES(5)
@@ -22,65 +20,29 @@
 
 struct gn_http_quic {
     struct gn_http_client *client;
-    struct gn_uv_udp_pool *pool;
-    struct gn_uv_udp *udp;
-    struct gn_qengine *quic;
-    struct gn_uv_quic *driver;
+    struct gn_uv_qport port;
     size_t busy; /* Number of QUIC connections that are busy or connecting. They keep the event loop running. */
-    bool closing;
 };
 
 /* ---- UDP socket ---- */
 
 static void on_event(void *owner, const struct gn_qengine_event *e);
 
-static void on_packet(void *owner, const struct gn_udp_packet *packet)
-{
-    struct gn_http_quic *q = owner;
-    if (!q->closing && gn_demux_classify(NULL, packet->data, packet->len) == GN_DEMUX_QUIC)
-        gn_uv_quic_receive(q->driver, packet);
-}
-
-static void on_pump(void *owner)
-{
-    struct gn_http_quic *q = owner;
-    if (!q->closing)
-        gn_uv_quic_pump(q->driver);
-}
-
-static enum gn_err make_client_quic(struct gn_http_quic *q)
+static enum gn_err open_client_port(struct gn_http_quic *q)
 {
     const struct gn_http_client_config *c = &q->client->config;
     const uint64_t conns = (uint64_t)c->links_max * GN_EYEBALLS_MAX;
-    struct gn_qengine_config config = {.alloc = c->alloc,
-                                       .conns_max =
-                                           conns < GN_H3_QUIC_CONNS_MAX ? (uint32_t)conns : GN_H3_QUIC_CONNS_MAX,
-                                       .idle_timeout = gn_time_min(c->idle_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
-                                       .handshake_timeout = gn_time_min(c->connect_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
-                                       .no_inbound = true,
-                                       .alpn = "h3"};
-    enum gn_err err = gn_http_link_cred(&config.foreign, q->client, GN_HTTP_3);
-    if (!err)
-        err = gn_os_random_fill(config.seed, sizeof config.seed);
-    if (!err)
-        err = gn_os_random_fill(config.rng_seed, sizeof config.rng_seed);
-    return err ? err : gn_qengine_new(&q->quic, &config, gn_uv_quic_now());
-}
-
-static enum gn_err make_client_port(struct gn_http_quic *q)
-{
-    const struct gn_alloc *alloc = q->client->config.alloc;
-    const struct gn_addr four = {.family = GN_ADDR_V4}, six = {.family = GN_ADDR_V6};
-    enum gn_err err = gn_uv_udp_pool_new(&q->pool, q->client->config.loop, alloc);
-    const struct gn_uv_udp_config config = {
-        .pool = q->pool, .alloc = alloc, .receive = on_packet, .received = on_pump, .writable = on_pump, .owner = q};
-    if (!err)
-        err = gn_uv_udp_new(&q->udp, &config);
-    if (err)
-        return err;
-    err = gn_uv_udp_open(q->udp, &four);
-    /* Succeed if either the IPv4 or the IPv6 socket can be opened. */
-    return gn_uv_udp_open(q->udp, &six) ? err : GN_OK;
+    const struct gn_qengine_config engine = {
+        .alloc = c->alloc,
+        .conns_max = conns < GN_H3_QUIC_CONNS_MAX ? (uint32_t)conns : GN_H3_QUIC_CONNS_MAX,
+        .idle_timeout = gn_time_min(c->idle_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
+        .handshake_timeout = gn_time_min(c->connect_timeout_us, GN_H3_QUIC_TIMEOUT_MAX),
+        .no_inbound = true,
+        .alpn = "h3"};
+    struct gn_uv_qport_config config = {.loop = c->loop, .engine = engine, .event = on_event, .owner = q};
+    struct gn_addr bound;
+    const enum gn_err err = gn_http_link_cred(&config.engine.foreign, q->client, GN_HTTP_3);
+    return err ? err : gn_uv_qport_open(&q->port, &bound, &config);
 }
 
 static enum gn_err get_port(struct gn_http_client *c)
@@ -91,21 +53,8 @@ static enum gn_err get_port(struct gn_http_client *c)
     if (!q)
         return GN_E_NO_MEMORY;
     q->client = c;
-    enum gn_err err = make_client_quic(q);
-    if (!err)
-        err = make_client_port(q);
-    const struct gn_uv_quic_config driver = {.loop = c->config.loop,
-                                             .quic = q->quic,
-                                             .udp = q->udp,
-                                             .alloc = c->config.alloc,
-                                             .event = on_event,
-                                             .owner = q};
-    if (!err)
-        err = gn_uv_quic_new(&q->driver, &driver);
+    const enum gn_err err = open_client_port(q);
     if (err) {
-        gn_uv_udp_close(q->udp, NULL, NULL);
-        gn_uv_udp_pool_close(q->pool);
-        gn_qengine_free(q->quic);
         gn_alloc_free(c->config.alloc, q);
         return err;
     }
@@ -113,33 +62,19 @@ static enum gn_err get_port(struct gn_http_client *c)
     return GN_OK;
 }
 
-static void on_udp_closed(void *data)
+static void on_port_closed(void *data)
 {
     struct gn_http_quic *q = data;
     struct gn_http_client *c = q->client;
-    gn_uv_udp_pool_close(q->pool);
-    gn_qengine_free(q->quic);
     gn_alloc_free(c->config.alloc, q);
     c->quic = NULL;
     c->part_closed(c);
 }
 
-static void on_driver_closed(void *data)
-{
-    struct gn_http_quic *q = data;
-    gn_uv_udp_close(q->udp, on_udp_closed, q);
-}
-
 void gn_http_quic_close(struct gn_http_client *c)
 {
-    struct gn_http_quic *q = c->quic;
-    if (!q || q->closing)
-        return;
-    gn_uv_quic_pump(q->driver); /* Send the final packets of the closed connections. */
-    q->closing = true;
-    gn_uv_quic_ref(q->driver, true);
-    gn_uv_udp_ref(q->udp, true);
-    gn_uv_quic_close(q->driver, on_driver_closed, q);
+    if (c->quic && !c->quic->port.closing)
+        gn_uv_qport_close(&c->quic->port, on_port_closed, c->quic);
 }
 
 /* Enables keep-alives while a response is awaited, so that the connection does not reach its idle timeout (RFC 9114
@@ -147,7 +82,7 @@ void gn_http_quic_close(struct gn_http_client *c)
 static void ping_while_busy(const struct gn_http_link *l)
 {
     if (l->state == GN_HTTP_LINK_READY)
-        (void)gn_qengine_set_keep_alive(l->client->quic->quic, l->quic[0], l->quic_busy ? PING_AFTER : 0);
+        (void)gn_qengine_set_keep_alive(l->client->quic->port.engine, l->quic[0], l->quic_busy ? PING_AFTER : 0);
 }
 
 /* Marks the connection as busy or idle. Only busy connections keep the event loop running. */
@@ -158,8 +93,7 @@ static void set_busy(struct gn_http_link *l, bool busy)
         return;
     l->quic_busy = busy;
     q->busy = busy ? q->busy + 1 : q->busy - 1;
-    gn_uv_quic_ref(q->driver, q->busy > 0);
-    gn_uv_udp_ref(q->udp, q->busy > 0);
+    gn_uv_qport_ref(&q->port, q->busy > 0);
     ping_while_busy(l);
 }
 
@@ -171,7 +105,7 @@ static void set_busy(struct gn_http_link *l, bool busy)
 
 static void close_quic_attempt(struct gn_http_link *l, size_t i)
 {
-    struct gn_qengine *quic = l->client->quic->quic;
+    struct gn_qengine *quic = l->client->quic->port.engine;
     (void)gn_qengine_set_user(quic, l->quic[i], NULL);
     (void)gn_qengine_close(quic, l->quic[i], 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
     l->quic[i] = l->quic[--l->quic_len];
@@ -184,7 +118,7 @@ static void hang_up_quic(struct gn_http_link *l)
     while (l->quic_len > 0)
         close_quic_attempt(l, 0);
     set_busy(l, false);
-    gn_uv_quic_pump(l->client->quic->driver);
+    gn_uv_quic_pump(l->client->quic->port.driver);
 }
 
 void gn_http_quic_failed(struct gn_http_origin *o)
@@ -197,7 +131,7 @@ static void dial_due_quic_addrs(struct gn_http_link *l)
 {
     const gn_time_us now = gn_http_turns_now(&l->client->turns);
     const struct gn_addr *addr;
-    struct gn_qengine *quic = l->client->quic->quic;
+    struct gn_qengine *quic = l->client->quic->port.engine;
     while (l->quic_len < GN_EYEBALLS_MAX && (addr = gn_eyeballs_next(&l->eyeballs, now)) != NULL) {
         gn_qengine_conn conn;
         if (gn_qengine_dial_host(quic, &conn, l->origin->tls_name, addr, NULL, gn_uv_quic_now())) {
@@ -227,14 +161,14 @@ static void dial_quic(struct gn_http_link *l)
         gn_http_link_close(l, err, gn_http_link_cred_why(err));
         return;
     }
-    gn_qengine_set_foreign(l->client->quic->quic, cred); /* The client certificate may have changed. */
+    gn_qengine_set_foreign(l->client->quic->port.engine, cred); /* The client certificate may have changed. */
     l->handles++;
     set_busy(l, true);
     l->origin->quic_raced = false;
     l->quic_race_at = gn_time_add(gn_http_turns_now(&l->client->turns), HEAD_START);
     dial_due_quic_addrs(l);
     if (l->state == GN_HTTP_LINK_DIALING)
-        gn_uv_quic_pump(l->client->quic->driver);
+        gn_uv_quic_pump(l->client->quic->port.driver);
     gn_http_link_unref(l);
 }
 
@@ -250,7 +184,7 @@ static void on_connected(struct gn_http_link *l, const struct gn_qengine_event *
     for (size_t i = l->quic_len; i-- > 0;)
         if (l->quic[i] != e->conn)
             close_quic_attempt(l, i);
-    l->at = (struct gn_h3_quic_conn){.quic = l->client->quic->quic, .id = e->conn, .now = gn_uv_quic_now};
+    l->at = (struct gn_h3_quic_conn){.quic = l->client->quic->port.engine, .id = e->conn, .now = gn_uv_quic_now};
     const struct gn_h3_quic quic = gn_h3_quic_on(&l->at);
     const enum gn_err err = gn_session_h3(&l->session, &config, &quic);
     if (err) {
@@ -316,7 +250,7 @@ static void run_quic_link_turn(struct gn_http_link *l)
     if (l->state != GN_HTTP_LINK_READY)
         return;
     gn_session_h3_write(l->session);
-    gn_uv_quic_pump(l->client->quic->driver);
+    gn_uv_quic_pump(l->client->quic->port.driver);
     if (l->state != GN_HTTP_LINK_READY)
         return;
     set_busy(l, l->busy > 0);

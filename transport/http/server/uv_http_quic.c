@@ -2,17 +2,14 @@
 #include "transport/http/server/uv_http_quic.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
 #include "base/buffer.h"
 #include "base/check.h"
-#include "base/os_random.h"
 #include "transport/http/h3/h3.h"
 #include "transport/http/server/uv_http_base.h"
 #include "transport/quic/peer_cert.h"
-#include "transport/quic/uv_quic.h"
+#include "transport/quic/uv_qport.h"
 #include "transport/tls/tls_cred.h"
-#include "transport/udp/demux.h"
 
 #define STREAMS_MAX 128U
 #define STREAM_WINDOW (UINT64_C(1024) * 1024U) /* Maximum flow control window of a request body. */
@@ -21,7 +18,6 @@
 /* Flow control window of a connection. It is large enough that paused request bodies do not block other streams. */
 #define CONN_WINDOW (STREAMS_MAX * STREAM_WINDOW_FIRST)
 #define SEND_BUFFER (UINT64_C(512) * 1024U) /* Maximum unacknowledged bytes of one response. */
-#define HOST_MAX 65U                        /* Buffer size for the machine's host name, including the NUL. */
 /* Maximum number of QUIC Initial packets per second from one subnet, which may contain many browsers. */
 #define INITIALS_PER_SECOND 1000U
 
@@ -37,10 +33,7 @@ struct conn {
 struct gn_uv_http_quic {
     struct gn_list_node node; /* Entry in the server's list of HTTP/3 listeners. */
     struct gn_uv_http_base *base;
-    struct gn_uv_udp_pool *pool;
-    struct gn_uv_udp *udp;
-    struct gn_qengine *quic;
-    struct gn_uv_quic *driver;
+    struct gn_uv_qport port;
     uv_idle_t kick; /* Idle handle that sends pending output. It is active while the list `kicked` is not empty. */
     struct gn_list conns;
     struct gn_list kicked;
@@ -73,7 +66,7 @@ static void on_idle(uv_idle_t *handle)
     (void)uv_idle_stop(handle);
     while ((node = gn_list_pop_front(&q->kicked)) != NULL)
         gn_h3_write(GN_CONTAINER_OF(node, struct conn, kicked)->h3, now_ms(q));
-    gn_uv_quic_pump(q->driver);
+    gn_uv_quic_pump(q->port.driver);
 }
 
 /* Schedules a write after a handler has acted outside an HTTP/3 callback. */
@@ -95,9 +88,9 @@ static bool begin_h3_conn(struct conn *c, const struct gn_qengine_event *e)
 {
     struct gn_uv_http_base *b = c->q->base;
     struct gn_qengine_info info;
-    if (gn_qengine_conn_info(c->q->quic, &info, e->conn) != GN_OK)
+    if (gn_qengine_conn_info(c->q->port.engine, &info, e->conn) != GN_OK)
         return false;
-    c->at = (struct gn_h3_quic_conn){.quic = c->q->quic, .id = e->conn, .now = gn_uv_quic_now};
+    c->at = (struct gn_h3_quic_conn){.quic = c->q->port.engine, .id = e->conn, .now = gn_uv_quic_now};
     struct gn_h3_config h3 = {
         .http = gn_uv_http_base_streams(b, true, false), .quic = gn_h3_quic_on(&c->at), .streams_max = STREAMS_MAX};
     h3.http.alt_svc = NULL; /* The client already uses HTTP/3, so do not advertise it. */
@@ -106,7 +99,7 @@ static bool begin_h3_conn(struct conn *c, const struct gn_qengine_event *e)
     h3.http.peer = e->addr;
     h3.http.local = info.local;
     h3.http.client_cert = quic_client_cert;
-    const struct gn_slice cert = gn_qengine_peer_cert(c->q->quic, e->conn);
+    const struct gn_slice cert = gn_qengine_peer_cert(c->q->port.engine, e->conn);
     if (gn_buffer_append(&c->client_cert, b->config.alloc, cert.data, cert.len) && gn_h3_new(&c->h3, &h3) == GN_OK)
         return true;
     gn_buffer_fini(&c->client_cert, b->config.alloc);
@@ -122,10 +115,10 @@ static void on_connected(struct gn_uv_http_quic *q, const struct gn_qengine_even
     if (!c || !begin_h3_conn(c, e)) {
         gn_alloc_free(b->config.alloc, c);
         b->counters.rejected++;
-        (void)gn_qengine_close(q->quic, e->conn, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
+        (void)gn_qengine_close(q->port.engine, e->conn, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
         return;
     }
-    (void)gn_qengine_set_user(q->quic, e->conn, c);
+    (void)gn_qengine_set_user(q->port.engine, e->conn, c);
     gn_list_push_back(&q->conns, &c->node);
     q->conns_len++;
     b->counters.accepted++;
@@ -164,27 +157,19 @@ static void on_event(void *owner, const struct gn_qengine_event *e)
 
 /* ---- Closing ---- */
 
-static void on_udp_closed(void *data)
+static void on_port_closed(void *data)
 {
     struct gn_uv_http_quic *q = data;
     struct gn_uv_http_base *b = q->base;
-    gn_uv_udp_pool_close(q->pool);
-    gn_qengine_free(q->quic);
     gn_list_remove(&q->node);
     gn_alloc_free(b->config.alloc, q);
     gn_uv_http_base_closed(b);
 }
 
-static void on_driver_closed(void *data)
-{
-    struct gn_uv_http_quic *q = data;
-    gn_uv_udp_close(q->udp, on_udp_closed, q);
-}
-
 static void on_kick_closed(uv_handle_t *handle)
 {
     struct gn_uv_http_quic *q = handle->data;
-    gn_uv_quic_close(q->driver, on_driver_closed, q);
+    gn_uv_qport_close(&q->port, on_port_closed, q);
 }
 
 static void close_h3_conns(struct gn_uv_http_quic *q)
@@ -192,8 +177,8 @@ static void close_h3_conns(struct gn_uv_http_quic *q)
     if (q->closing)
         return;
     q->closing = true;
-    gn_qengine_drain(q->quic, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
-    gn_uv_quic_pump(q->driver);                         /* This delivers the close event of every connection. */
+    gn_qengine_drain(q->port.engine, 0x100, gn_uv_quic_now()); /* 0x100 is H3_NO_ERROR. */
+    gn_uv_quic_pump(q->port.driver);                           /* This delivers the close event of every connection. */
     GN_CHECK(gn_list_is_empty(&q->conns));
     uv_close((uv_handle_t *)&q->kick, on_kick_closed);
 }
@@ -222,42 +207,15 @@ void gn_uv_http_quic_sweep(struct gn_uv_http_quic *q, uint64_t now, bool force)
 
 /* ---- UDP socket ---- */
 
-static void on_packet(void *owner, const struct gn_udp_packet *packet)
-{
-    struct gn_uv_http_quic *q = owner;
-    q->base->counters.bytes_in += packet->len;
-    if (!q->closing && gn_demux_classify(NULL, packet->data, packet->len) == GN_DEMUX_QUIC)
-        gn_uv_quic_receive(q->driver, packet);
-}
-
-static void on_pump(void *owner)
-{
-    struct gn_uv_http_quic *q = owner;
-    if (!q->closing)
-        gn_uv_quic_pump(q->driver);
-}
-
 void gn_uv_http_quic_set_tls(struct gn_uv_http_quic *q, struct gn_tls_cred *cred)
 {
-    gn_qengine_set_foreign(q->quic, cred);
+    gn_qengine_set_foreign(q->port.engine, cred);
 }
 
-/* Derives the seed for connection ids and stateless reset tokens (RFC 9000 section 10.3). The seed survives a
- * restart, so clients learn immediately that their old connections are gone. It differs for each machine, port and
- * thread that shares the certificate, so that none can be tricked into revealing another's token (section 21.11). */
-static enum gn_err derive_quic_seed(uint8_t out[32], const struct gn_uv_http_base *b, const struct gn_addr *bound)
-{
-    char port[GN_ADDR_TEXT_MAX], host[HOST_MAX] = "", purpose[HOST_MAX + GN_ADDR_TEXT_MAX + 64];
-    gn_addr_print(port, bound);
-    (void)gethostname(host, sizeof host - 1); /* If this fails, the seed is derived with an empty host name. */
-    (void)snprintf(purpose, sizeof purpose, "ghostnet/1 http quic %u %s %s", b->thread, port, host);
-    return gn_tls_cred_secret(b->cred, out, purpose);
-}
-
-static enum gn_err make_server_quic(struct gn_uv_http_quic *q, const struct gn_addr *bound)
+static enum gn_err open_server_port(struct gn_uv_http_quic *q, struct gn_addr *bound, const struct gn_addr *addr)
 {
     const struct gn_uv_http_server_config *s = &q->base->config;
-    struct gn_qengine_config config = {
+    const struct gn_qengine_config engine = {
         .alloc = s->alloc,
         .log = s->log,
         .conns_max = s->connections_max < GN_H3_QUIC_CONNS_MAX ? (uint32_t)s->connections_max : GN_H3_QUIC_CONNS_MAX,
@@ -274,27 +232,17 @@ static enum gn_err make_server_quic(struct gn_uv_http_quic *q, const struct gn_a
         .alpn = "h3",
         .foreign = q->base->cred,
     };
-    if (derive_quic_seed(config.seed, q->base, bound) != GN_OK ||
-        gn_os_random_fill(config.rng_seed, sizeof config.rng_seed) != GN_OK)
-        return GN_E_SYSTEM;
-    return gn_qengine_new(&q->quic, &config, gn_uv_quic_now());
-}
-
-static enum gn_err make_server_port(struct gn_uv_http_quic *q, struct gn_addr *bound, const struct gn_addr *addr)
-{
-    const struct gn_uv_http_server_config *s = &q->base->config;
-    const struct gn_uv_udp_config config = {.pool = q->pool,
-                                            .alloc = s->alloc,
-                                            .log = s->log,
-                                            .receive = on_packet,
-                                            .received = on_pump,
-                                            .writable = on_pump,
-                                            .owner = q,
-                                            .share_port = s->share_ports};
-    enum gn_err err = gn_uv_udp_new(&q->udp, &config);
-    if (!err)
-        err = gn_uv_udp_open(q->udp, addr);
-    return err ? err : gn_uv_udp_bound(q->udp, bound, addr->family);
+    char label[48];
+    (void)snprintf(label, sizeof label, "ghostnet/1 http quic %u", q->base->thread);
+    const struct gn_uv_qport_config config = {.loop = s->loop,
+                                              .engine = engine,
+                                              .addr = *addr,
+                                              .share_port = s->share_ports,
+                                              .server_label = label,
+                                              .event = on_event,
+                                              .owner = q,
+                                              .bytes_in = &q->base->counters.bytes_in};
+    return addr->family == GN_ADDR_NONE ? GN_E_INVALID : gn_uv_qport_open(&q->port, bound, &config);
 }
 
 enum gn_err gn_uv_http_quic_open(struct gn_uv_http_base *b, struct gn_addr *bound, const struct gn_addr *addr)
@@ -306,19 +254,8 @@ enum gn_err gn_uv_http_quic_open(struct gn_uv_http_base *b, struct gn_addr *boun
     q->base = b;
     gn_list_init(&q->conns);
     gn_list_init(&q->kicked);
-    enum gn_err err = gn_uv_udp_pool_new(&q->pool, b->config.loop, alloc);
-    if (!err)
-        err = make_server_port(q, bound, addr);
-    if (!err)
-        err = make_server_quic(q, bound);
-    const struct gn_uv_quic_config driver = {
-        .loop = b->config.loop, .quic = q->quic, .udp = q->udp, .alloc = alloc, .event = on_event, .owner = q};
-    if (!err)
-        err = gn_uv_quic_new(&q->driver, &driver);
+    const enum gn_err err = open_server_port(q, bound, addr);
     if (err) {
-        gn_uv_udp_close(q->udp, NULL, NULL);
-        gn_uv_udp_pool_close(q->pool);
-        gn_qengine_free(q->quic);
         gn_alloc_free(alloc, q);
         return err;
     }
