@@ -12,6 +12,9 @@ option(GN_WEBSOCKET "Build the WebSocket server and client" ON)
 option(GN_SCRIPTS "Build the Lua scripts of the Redis listener" ON)
 
 set(GN_LEFT_OUT ${GN_NODE_SOURCES}) # Regular expressions that match the source files to exclude.
+if(GN_NODE)
+    list(APPEND GN_LEFT_OUT "/without/uv_quic_api\\.c$")
+endif()
 if(GN_HTTP2)
     list(APPEND GN_LEFT_OUT "/without/uv_http2\\.c$")
 else()

@@ -1,9 +1,10 @@
-/* include/ghostnet/ghostnet.h - includes the whole library: the embedded peer, HTTP and WebSocket. */
+/* include/ghostnet/ghostnet.h - includes the whole library: the embedded peer, HTTP, WebSocket and QUIC. */
 #ifndef GN_GHOSTNET_GHOSTNET_H
 #define GN_GHOSTNET_GHOSTNET_H
 
 #include <ghostnet/errors.h>
 #include <ghostnet/peer.h>
+#include <ghostnet/quic.h>
 #include <ghostnet/web.h>
 
 #ifdef __cplusplus

@@ -106,6 +106,7 @@ nav:
           - docs/library/README.md
           - docs/library/web-service.md
           - docs/library/http-client.md
+          - docs/library/quic.md
           - docs/library/peer-program.md
           - docs/guides/python.md
           - docs/recipes/web-application.md
@@ -126,6 +127,7 @@ nav:
               - docs/reference/library/log_sink.md
               - docs/reference/library/multipart.md
               - docs/reference/library/peer.md
+              - docs/reference/library/quic.md
               - docs/reference/library/tls.md
               - docs/reference/library/types.md
               - docs/reference/library/util.md

@@ -3,6 +3,7 @@
 
 Each file tests/lint/abi/libghostnet.so.N-VERSION.xml.xz records the functions, structures and constants of one release, and
 `tests/lint/abi.py --write` creates that file. abidiff compares the library with every record of its N, and ignores added functions.
+`--write-prefix NAME` records only the functions gn_NAME_*, for a new header that no release has yet.
 An incompatible change needs a new SOVERSION in cmake/GnLibrary.cmake.
 """
 import lzma
@@ -28,13 +29,13 @@ def soname() -> str:
     return re.search(r"SONAME\s+(\S+)", output_of("objdump", "-p", LIBRARY)).group(1)
 
 
-def write_interface(out: pathlib.Path) -> None:
+def write_interface(out: pathlib.Path, *options: object) -> None:
     """Fills `out` with what the installed headers promise."""
     headers = ROOT / "include" / "ghostnet"
     subprocess.run(["abidw", "--headers-dir", headers, "--drop-private-types", "--exported-interfaces-only",
                     "--no-show-locs", "--no-comp-dir-path", "--no-corpus-path", "--no-elf-needed", "--no-architecture",
                     "--no-parameter-names", "--no-write-default-sizes", "--type-id-style", "hash", "--out-file", out,
-                    LIBRARY], check=True)
+                    *options, LIBRARY], check=True)
 
 
 def without_added_members(new: str, old: str, name: str) -> str:
@@ -89,6 +90,10 @@ with tempfile.TemporaryDirectory() as folder:
         if kept.exists():
             sys.exit(f"{os.path.relpath(kept)} already exists. Set the new version first")
         kept.write_bytes(lzma.compress((tmp / "new.xml").read_bytes(), preset=9))
+    if sys.argv[1:2] == ["--write-prefix"]:
+        (tmp / "others").write_text(f"[suppress_function]\nname_not_regexp = ^gn_{sys.argv[2]}_\nsymbol_name_not_regexp = ^gn_{sys.argv[2]}_\ndrop = yes\n")
+        write_interface(tmp / "part.xml", "--suppressions", tmp / "others")
+        (KEPT / f"{soname()}-{sys.argv[2]}.xml.xz").write_bytes(lzma.compress((tmp / "part.xml").read_bytes(), preset=9))
     if not kept.exists():
         sys.exit(f"{kept.relative_to(ROOT)} is missing. For a new release, run tests/lint/abi.py --write")
 

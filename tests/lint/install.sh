@@ -95,6 +95,16 @@ says_hello() { # SCHEME [FILE...]
 says_hello http
 says_hello https "$tmp/cert.pem" "$tmp/key.pem"
 
+cp "${GN_SOURCE_DIR:-.}/examples/quic-echo/quic_echo.c" "$tmp/"
+# shellcheck disable=SC2046
+gcc -Wall -Wextra -Werror -o "$tmp/quic-echo" "$tmp/quic_echo.c" $(pc --cflags --libs) $(pkg-config --cflags --libs libuv)
+: >"$tmp/url"
+"$tmp/quic-echo" server 127.0.0.1:0 "$tmp/cert.pem" "$tmp/key.pem" 2>"$tmp/url" &
+until [ -s "$tmp/url" ]; do kill -0 $!; sleep 0.05; done
+[ "$("$tmp/quic-echo" client 127.0.0.1 "$(cut -d ' ' -f 2 "$tmp/url")" "$tmp/cert.pem" hello)" = hello ] ||
+    { echo "examples/quic-echo does not return its message"; exit 1; }
+kill $!
+
 mkdir "$tmp/project"
 cp "$tmp/hello.c" "$tmp/project/"
 sed -n '/^```cmake$/,/^```$/{/^```/d;p}' "${GN_SOURCE_DIR:-.}/docs/library/README.md" >"$tmp/project/CMakeLists.txt"

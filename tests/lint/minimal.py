@@ -19,6 +19,8 @@ add_library(other INTERFACE)
 target_include_directories(other SYSTEM INTERFACE other)
 add_executable(client "{ROOT}/tests/lint/package/client.c" headers.c)
 target_link_libraries(client ghostnet::ghostnet other uv)
+add_executable(quic-echo "{ROOT}/examples/quic-echo/quic_echo.c")
+target_link_libraries(quic-echo ghostnet::ghostnet uv)
 """
 # Another library's util.h is not hidden.
 HEADERS = '#include <ghostnet/ghostnet.h>\n#include <util.h>\nother_text version(void) { return gn_version(); }\n'
@@ -75,6 +77,10 @@ with tempfile.TemporaryDirectory() as name:
     build_project(scratch)
     if (response := response_in(scratch / "build")) != "hello":
         problems.append(f"expected the response 'hello', got '{response}'")
+    echo = subprocess.run([scratch / "build/quic-echo", "server", "127.0.0.1:0", scratch / "cert.pem", scratch / "key.pem"],
+                          capture_output=True, text=True, timeout=60, check=False)
+    if "not supported" not in echo.stderr:
+        problems.append(f"expected GN_E_UNSUPPORTED from QUIC, got '{echo.stderr}'")
     if not (scratch / "usr/share/man/man3/gn_uv_app_serve.3").exists():
         problems.append("the man pages are not installed")
-finish(problems, 2, "programs")
+finish(problems, 3, "programs")
