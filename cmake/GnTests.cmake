@@ -126,7 +126,7 @@ endif()
 # Only `./dev test --all` runs these tests.
 string(JOIN "|" extended_tests
     # They need more than the plain build.
-    "lint_.*" "nat_.*" "world_revert_.*" "sim_(compilers|lock_rules|mutants|report)" "e2e_javascript"
+    "lint_.*" "nat_.*" "world_revert_.*" "sim_(compilers|lock_rules|mutants|report)" "e2e_javascript" "interop_quic_peers"
     # They are long variants or further seeds of other tests.
     "unit_node_spaces_(lenders|parts)" "step_gossip_workloads" "step_swarm_(merge|rejoin|sizes|trouble)" "world_(plan_.*|fleet|history|sweep_long)"
     "sim_(attack|cli|experiments|fresh|groups|idle|plan|rehearsal|replay|scenarios|sealed|shards|slow_member|streams|verdict|workloads)")
