@@ -63,6 +63,12 @@ enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint
     return GN_E_UNSUPPORTED;
 }
 
+bool gn_h2_is_backed_up(const struct gn_h2 *h)
+{
+    GN_CHECK(!h);
+    return false;
+}
+
 bool gn_h2_is_over(const struct gn_h2 *h)
 {
     GN_CHECK(!h);
