@@ -153,7 +153,7 @@ def tables(known: Known) -> list[str]:
     page = text("docs/reference/metrics-and-logs.md")
     spans = set(SPAN.findall(page))
     metrics = set(re.findall(r"`((?:ghostnet|process)_\w+)", page))
-    code = "\n".join(text(n) for n in known.files if re.match(r"(node|rpc)/.*\.c$", n))
+    code = "\n".join(text(n) for n in known.files if re.match(r"((node|rpc)/.*|base/os_process_metrics)\.c$", n))
     problems = differences("metrics-and-logs.md", "metric", metrics, set(re.findall(r'"((?:ghostnet|process)_[a-z0-9_]+)"', code)))
     events = {s for s in spans if re.match(r"^[a-z]+(\.[a-z0-9_]+)+$", s)}
     code = "\n".join(text(n) for n in known.files if re.match(r"(base|overlay|storage|transport|rpc|node|cli)/.*\.c$", n))
