@@ -101,7 +101,8 @@ static uint64_t credit_end_of(const struct gn_gossip_feed *f, unsigned link)
     const struct gn_gossip_reader *r = &f->readers[link];
     const bool is_on_tree = r->supply == GN_GOSSIP_SUPPLY_TREE && l->is_eager;
     const uint64_t credit = is_on_tree ? GN_GOSSIP_TREE_CREDIT : r->credit;
-    return l->has_greeted && credit > 0 ? gn_gossip_feed_offset(f, gn_gossip_reader_position(r)) + credit : 0;
+    const bool may_send = l->has_greeted && r->disputed == 0 && credit > 0;
+    return may_send ? gn_gossip_feed_offset(f, gn_gossip_reader_position(r)) + credit : 0;
 }
 
 /* A link that has joined the tree does not repeat the frames that it has announced, and that were not requested. */
@@ -271,14 +272,16 @@ static void prune_after_duplicate(struct gn_gossip_feeds *fs, unsigned link, siz
     gn_gossip_send_plain(fs->core, gn_gossip_peer_contact(l->peer), GN_GOSSIP_PRUNE, fs->tag, 0);
 }
 
-static void count_duplicate(struct gn_gossip_feed *f, unsigned link, const struct gn_gossip_frame *frame)
+/* `f` is NULL if the frame's feed was replaced. */
+static void count_duplicate(struct gn_gossip_feeds *fs, struct gn_gossip_feed *f, unsigned link,
+                            const struct gn_gossip_frame *frame)
 {
-    f->feeds->duplicates += frame->count;
-    f->feeds->core->counters.duplicates += frame->count;
-    if (link == GN_GOSSIP_NO_LINK || f->flow.is_busy)
+    fs->duplicates += frame->count;
+    fs->core->counters.duplicates += frame->count;
+    if (!f || link == GN_GOSSIP_NO_LINK || f->flow.is_busy)
         return;
     gn_gossip_repair_on_duplicate(f, link);
-    prune_after_duplicate(f->feeds, link, GN_GOSSIP_MESSAGE_HEAD + frame->data.len);
+    prune_after_duplicate(fs, link, GN_GOSSIP_MESSAGE_HEAD + frame->data.len);
 }
 
 /* A duplicate is recognised by its numbers, and is not hashed. */
@@ -341,7 +344,8 @@ static enum gn_err accept_frame(struct gn_gossip_feeds *fs, struct gn_gossip_fee
 enum gn_err gn_gossip_broadcast_on_message(struct gn_gossip_feeds *fs, bool *is_fresh, unsigned link,
                                            const struct gn_gossip_frame *frame, struct gn_slice bytes)
 {
-    struct gn_gossip_feed *f = gn_gossip_feeds_find(fs, gn_gossip_feeds_key(fs, &frame->publisher, frame->session));
+    const uint64_t key = gn_gossip_feeds_key(fs, &frame->publisher, frame->session);
+    struct gn_gossip_feed *f = gn_gossip_feeds_find(fs, key);
     const bool is_known = f && f->next > 0;
     const bool has_collided = is_known && (f->session != frame->session || !gn_id_eq(&f->publisher, &frame->publisher));
     enum gn_err err = GN_OK;
@@ -352,8 +356,8 @@ enum gn_err gn_gossip_broadcast_on_message(struct gn_gossip_feeds *fs, bool *is_
     }
     fs->received += frame->count;
     fs->core->counters.received += frame->count;
-    if (is_known && is_duplicate(f, frame)) {
-        count_duplicate(f, link, frame);
+    if (is_known ? is_duplicate(f, frame) : frame->number < gn_gossip_feeds_replaced_next(fs, key)) {
+        count_duplicate(fs, f, link, frame);
     } else {
         err = accept_frame(fs, &f, link, frame, bytes);
         *is_fresh = err == GN_OK;
@@ -376,7 +380,7 @@ static void on_notes(struct gn_gossip_feeds *fs, unsigned link, struct gn_slice 
     gn_reader_init(&in, notes);
     for (struct gn_gossip_note note; gn_gossip_note_read(&in, &note);) {
         struct gn_gossip_feed *f = gn_gossip_feeds_find(fs, note.feed);
-        if (!f && note.next > 0)
+        if (!f && note.next > gn_gossip_feeds_replaced_next(fs, note.feed))
             f = gn_gossip_feeds_name(fs, note.feed, link);
         if (!f)
             continue;
@@ -388,6 +392,13 @@ static void on_notes(struct gn_gossip_feeds *fs, unsigned link, struct gn_slice 
         advance_feed(f);
     }
     gn_gossip_notes_flush(fs);
+}
+
+/* Returns true if the note acknowledges a frame that this node has not published. publisher.c settles the dispute. */
+static bool contradicts_own_feed(const struct gn_gossip_feed *own, const struct gn_gossip_note *note)
+{
+    const struct gn_gossip_kept *m = note->check > 0 ? gn_gossip_log_find(&own->log, note->next - 1U) : nullptr;
+    return note->next > own->next || (m && m->number < note->next && gn_gossip_kept_check(m) != note->check);
 }
 
 /* A greeting names no new feed, because the frames of that feed may be older than this node's membership. The neighbour
@@ -405,10 +416,10 @@ static void on_greeting(struct gn_gossip_feeds *fs, unsigned link, const struct 
     gn_reader_init(&in, frame->data);
     for (struct gn_gossip_note note; gn_gossip_note_read(&in, &note);) {
         struct gn_gossip_feed *f = gn_gossip_feeds_find(fs, note.feed);
+        if (f && f == fs->own && contradicts_own_feed(f, &note))
+            f->readers[link].disputed = f->next;
         if (f)
             gn_gossip_notes_record(f, link, &note);
-        if (f && f == fs->own && note.next > f->next)
-            fs->has_reused_numbers = true;
     }
     advance_all_feeds(fs);
 }
@@ -440,6 +451,7 @@ unsigned gn_gossip_broadcast_add(struct gn_gossip_feeds *fs, struct gn_gossip_pe
     GN_CHECK(link != GN_GOSSIP_NO_LINK);
     fs->links[link] = (struct gn_gossip_link){
         .peer = peer, .since = is_first ? unheard_since : c->now, .notes_due = GN_TIME_NEVER, .is_eager = true};
+    gn_gossip_repair_on_link(fs, link);
     GN_LIST_EACH (struct gn_gossip_feed, f, node, &fs->verified)
         gn_gossip_feed_rewind(f, link);
     return link;
@@ -514,6 +526,15 @@ bool gn_gossip_broadcast_is_sending(const struct gn_gossip_feeds *fs)
                 (f->flow.held >= GN_GOSSIP_ROUND || (is_supplied(&f->readers[i]) && f->readers[i].sent < f->next)))
                 return true;
     return false;
+}
+
+gn_time_us gn_gossip_broadcast_unnoted_since(const struct gn_gossip_feeds *fs, unsigned link)
+{
+    gn_time_us since = GN_TIME_NEVER;
+    GN_LIST_EACH (const struct gn_gossip_feed, f, backlog, &fs->core->backlogs)
+        if (f->feeds == fs && link != GN_GOSSIP_NO_LINK)
+            since = gn_time_min(since, gn_gossip_window_unnoted_since(f, link));
+    return since;
 }
 
 bool gn_gossip_broadcast_is_behind(const struct gn_gossip_feeds *fs, unsigned link)

@@ -36,6 +36,7 @@ bool gn_gossip_broadcast_lacks_credit(const struct gn_gossip_feed *f);
 /* These functions implement the functions of gossip.h with the same names. `link` may be GN_GOSSIP_NO_LINK. */
 void gn_gossip_broadcast_slow_down(struct gn_gossip_feeds *fs, enum gn_gossip_floor floor);
 bool gn_gossip_broadcast_is_sending(const struct gn_gossip_feeds *fs);
+gn_time_us gn_gossip_broadcast_unnoted_since(const struct gn_gossip_feeds *fs, unsigned link);
 bool gn_gossip_broadcast_is_behind(const struct gn_gossip_feeds *fs, unsigned link);
 
 #endif

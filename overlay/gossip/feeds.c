@@ -15,9 +15,11 @@
 
 #define VERIFIED_MAX 4096U
 #define UNVERIFIED_MAX 512U
+#define REPLACED_MAX 65536U /* The size of each of the two maps of replaced feeds. */
 #define ENGINE_FEEDS_MAX 32768U
-#define CROWDED_MAX 32U /* This limit replaces the first two while the engine has ENGINE_FEEDS_MAX feeds. */
-#define IDLE_KEPT 256U  /* This many feeds never expire, so that they can report a loss after any pause. */
+#define CROWDED_MAX \
+    32U /* This limit replaces VERIFIED_MAX and UNVERIFIED_MAX while the engine has ENGINE_FEEDS_MAX feeds. */
+#define IDLE_KEPT 256U /* This many feeds never expire, so that they can report a loss after any pause. */
 #define UNVERIFIED_FOR GN_MINUTES(2)
 /* The date of each frame is refused after this time, so a forgotten feed cannot be replayed. */
 #define VERIFIED_FOR GN_SECONDS(GN_GOSSIP_KEPT_S + GN_GOSSIP_SKEW_S)
@@ -153,11 +155,13 @@ enum gn_err gn_gossip_feed_deliver(struct gn_gossip_feed *f)
         free_kept_frame(fs, m);
         return GN_E_NO_MEMORY;
     }
-    emit_delivery(f, m);
+    if (!m->is_repeat)
+        emit_delivery(f, m);
     m->offset = f->end;
     m->posts_before = f->posts;
     f->end += gn_gossip_kept_cost(m);
     f->next = m->end;
+    f->check = gn_gossip_kept_check(m);
     f->advanced = fs->core->now;
     gn_list_move_back(&fs->verified, &f->node);
     return GN_OK;
@@ -287,6 +291,38 @@ static void forget_feed(struct gn_gossip_feed *f)
     free_feed(f);
 }
 
+/* The date of the feed's frames may still be accepted, so its number must be kept. Returns false without memory. */
+static bool replace_feed(struct gn_gossip_feed *f)
+{
+    struct gn_gossip_feeds *fs = f->feeds;
+    if (gn_map_len(&fs->replaced[0]) == REPLACED_MAX) {
+        struct gn_map older = fs->replaced[1];
+        gn_map_fini(&older);
+        fs->replaced[1] = fs->replaced[0];
+        fs->replaced[0] = older;
+    }
+    if (gn_map_len(&fs->replaced[0]) == 0)
+        gn_gossip_core_key_map(fs->core, &fs->replaced[0]);
+    if (gn_map_set(&fs->replaced[0], &f->key, &f->next))
+        return false;
+    fs->replaced_at = fs->core->now;
+    forget_feed(f);
+    return true;
+}
+
+uint32_t gn_gossip_feeds_replaced_next(const struct gn_gossip_feeds *fs, uint64_t key)
+{
+    const uint32_t *next = gn_map_get(&fs->replaced[0], &key);
+    next = next ? next : gn_map_get(&fs->replaced[1], &key);
+    return next ? *next : 0;
+}
+
+static void forget_replaced_feeds(struct gn_gossip_feeds *fs)
+{
+    gn_map_fini(&fs->replaced[0]);
+    gn_map_fini(&fs->replaced[1]);
+}
+
 struct gn_gossip_feed *gn_gossip_feeds_name(struct gn_gossip_feeds *fs, uint64_t key, unsigned link)
 {
     return fs->links[link].unverified < limit_of(fs, UNVERIFIED_MAX) ? create_feed(fs, key, link) : nullptr;
@@ -295,8 +331,9 @@ struct gn_gossip_feed *gn_gossip_feeds_name(struct gn_gossip_feeds *fs, uint64_t
 struct gn_gossip_feed *gn_gossip_feeds_start(struct gn_gossip_feeds *fs, const struct gn_gossip_frame *first)
 {
     const uint64_t key = gn_gossip_feeds_key(fs, &first->publisher, first->session);
-    if (fs->verified_len >= limit_of(fs, VERIFIED_MAX))
-        forget_feed(longest_idle_feed(fs));
+    const uint32_t replaced_next = gn_gossip_feeds_replaced_next(fs, key);
+    if (fs->verified_len >= limit_of(fs, VERIFIED_MAX) && !replace_feed(longest_idle_feed(fs)))
+        return nullptr;
     struct gn_gossip_feed *f = gn_gossip_feeds_find(fs, key);
     f = f ? f : create_feed(fs, key, GN_GOSSIP_NO_LINK);
     if (!f)
@@ -304,7 +341,7 @@ struct gn_gossip_feed *gn_gossip_feeds_start(struct gn_gossip_feeds *fs, const s
     GN_CHECK(f->next == 0);
     /* An older session may have had messages that this node must not expect. */
     const gn_wall_s known_s = gn_time_sub(fs->core->wall, gn_gossip_feeds_age(fs) / GN_SECONDS(1));
-    f->next = first->session > known_s + 1U ? 1U : first->number;
+    f->next = replaced_next > 0 ? replaced_next : first->session > known_s + 1U ? 1U : first->number;
     f->publisher = first->publisher;
     f->session = first->session;
     f->advanced = fs->core->now;
@@ -351,6 +388,8 @@ void gn_gossip_feeds_expire(struct gn_gossip_feeds *fs)
         forget_feed(longest_idle_feed(fs));
     for (struct gn_gossip_feed *f; (f = first_feed(&fs->unverified)) && now - f->advanced > UNVERIFIED_FOR;)
         free_feed(f);
+    if (now - fs->replaced_at > VERIFIED_FOR)
+        forget_replaced_feeds(fs);
 }
 
 bool gn_gossip_feeds_are_sound(const struct gn_gossip_feeds *fs)
@@ -381,6 +420,8 @@ void gn_gossip_feeds_init(struct gn_gossip_feeds *fs, struct gn_gossip_core *cor
         .core = core, .peers = peers, .target = *target, .tag = gn_load_u64(target->b), .known_since = core->now};
     gn_map_init(&fs->by_key, core->env->alloc, sizeof(uint64_t), sizeof(struct gn_gossip_feed *), 0);
     gn_gossip_core_key_map(core, &fs->by_key);
+    for (size_t i = 0; i < GN_ARRAY_LEN(fs->replaced); i++)
+        gn_map_init(&fs->replaced[i], core->env->alloc, sizeof(uint64_t), sizeof(uint32_t), REPLACED_MAX);
     gn_list_init(&fs->verified);
     gn_list_init(&fs->unverified);
     gn_list_init(&fs->released);
@@ -396,6 +437,7 @@ void gn_gossip_feeds_fini(struct gn_gossip_feeds *fs)
         free_feed(f);
     GN_CHECK(fs->cost == 0 && fs->busy_len == 0);
     gn_map_fini(&fs->by_key);
+    forget_replaced_feeds(fs);
     gn_timer_cancel(&fs->core->timers, &fs->notes_timer);
     gn_list_remove(&fs->node);
 }

@@ -7,9 +7,10 @@
  *
  * - Frames count against the engine's budget, and eviction.c enforces that budget.
  * - A topic has at most 4,096 verified feeds. A further feed replaces the longest idle one.
+ * - Of the last 65,536 to 131,072 replaced feeds, only the next number is kept, so that they cannot be replayed.
  * - The notes of one link create at most 512 unverified feeds, which expire after two minutes. Further notes about
  *   unknown feeds are ignored.
- * - Both limits fall to 32 while the engine has 32,768 feeds.
+ * - The limits of 4,096 and 512 fall to 32 while the engine has 32,768 feeds.
  */
 #ifndef GN_OVERLAY_GOSSIP_FEEDS_H
 #define GN_OVERLAY_GOSSIP_FEEDS_H
@@ -53,14 +54,15 @@ struct gn_gossip_reader {
     uint32_t needs, first, credit;
     enum gn_gossip_supply supply;
 
-    uint32_t start;               /* The neighbour's position while `needs` is 0. */
-    uint32_t sent;                /* The next number to send. */
-    uint32_t sent_end;            /* The number after the highest frame that was ever sent. */
-    uint32_t told;                /* The number in this node's last note. */
-    uint32_t announced;           /* That number in a quiet feed on a lazy link, unless a request has followed. */
-    uint32_t gap_told;            /* The value of `needs` for which the flag GAP was last sent. */
-    uint32_t turn;                /* The step that last sent a frame. It wraps around. */
-    uint64_t limit;               /* The offset up to which this neighbour lets the feed grow. */
+    uint32_t start;     /* The neighbour's position while `needs` is 0. */
+    uint32_t sent;      /* The next number to send. */
+    uint32_t sent_end;  /* The number after the highest frame that was ever sent. */
+    uint32_t told;      /* The number in this node's last note. */
+    uint32_t announced; /* That number in a quiet feed on a lazy link, unless a request has followed. */
+    uint32_t gap_told;  /* The value of `needs` for which the flag GAP was last sent. */
+    uint32_t disputed;  /* The `next` of this node's own feed when the neighbour's greeting contradicted it, or 0. */
+    uint32_t turn;      /* The step that last sent a frame. It wraps around. */
+    uint64_t limit;     /* The offset up to which this neighbour lets the feed grow. */
     gn_time_us raise_at, note_at; /* The floor raises the limit, and a note is due. Each may be GN_TIME_NEVER. */
     bool must_note;               /* The note is sent even if the neighbour has all frames by then. */
     bool has_lower_floor;         /* `raise_at` is a turn at the floor of a member. */
@@ -102,6 +104,7 @@ struct gn_gossip_feed {
     struct gn_id publisher;
     uint32_t session;
     uint32_t next;              /* The next number to deliver. It is 0 until a signature has verified the feed. */
+    uint32_t check;             /* The gn_gossip_kept_check of the last delivered frame, or 0. */
     unsigned named_by;          /* The link against which an unverified feed counts. */
     uint64_t end;               /* The cost of all delivered frames, which is the offset of the next frame. */
     uint32_t posts;             /* The posts of this node in those frames. */
@@ -133,8 +136,9 @@ struct gn_gossip_feeds {
     struct gn_map by_key;                /* Maps a key to a pointer to the feed. */
     struct gn_list verified, unverified; /* The longest idle feed is first. */
     size_t verified_len, busy_len;
+    struct gn_map replaced[2]; /* Each maps the key of a replaced feed to its `next`. The newer map is first. */
+    gn_time_us replaced_at;
     struct gn_gossip_feed *own; /* The feed in which this node publishes, or NULL. */
-    bool has_reused_numbers;    /* A neighbour has greeted with a number that `own` has not reached. */
     struct gn_list released;    /* The acknowledged frames, except for the last frame of each feed. */
     struct gn_list spared;      /* The other frames that were cached while their feed was quiet. */
 
@@ -168,6 +172,8 @@ gn_time_us gn_gossip_feeds_age(const struct gn_gossip_feeds *fs);
 
 uint64_t gn_gossip_feeds_key(const struct gn_gossip_feeds *fs, const struct gn_id *publisher, uint32_t session);
 struct gn_gossip_feed *gn_gossip_feeds_find(const struct gn_gossip_feeds *fs, uint64_t key);
+/* Returns the `next` of a feed that a full table has replaced, or 0. */
+uint32_t gn_gossip_feeds_replaced_next(const struct gn_gossip_feeds *fs, uint64_t key);
 /* Creates the unverified feed that a note on `link` has named. Returns NULL at a limit, or without memory. */
 struct gn_gossip_feed *gn_gossip_feeds_name(struct gn_gossip_feeds *fs, uint64_t key, unsigned link);
 /* Creates or verifies the feed of a signed frame. That feed must not be verified yet. Returns NULL without memory. */

@@ -18,6 +18,7 @@ struct gn_gossip_kept {
     uint32_t posts_before; /* The posts of this node in those frames. */
     uint32_t number, end;  /* The number of the first message, and the number after the last message. */
     uint32_t len;
+    bool is_repeat; /* The local subscribers have received these messages in an earlier session. */
     uint8_t frame[] __attribute__((counted_by(len)));
 };
 
@@ -31,6 +32,12 @@ struct gn_gossip_log {
 static inline size_t gn_gossip_kept_cost(const struct gn_gossip_kept *m)
 {
     return m->len + GN_GOSSIP_FRAME_COST;
+}
+
+/* Returns the value by which a note identifies the frame. */
+static inline uint32_t gn_gossip_kept_check(const struct gn_gossip_kept *m)
+{
+    return gn_load_u32(m->id.b) | 1U;
 }
 
 /* Returns the frame that contains the message `number`, or else the first later frame, or else NULL. */

@@ -184,7 +184,8 @@ void gn_gossip_notes_greet(struct gn_gossip_feeds *fs, unsigned link)
     gn_writer_init(&out, gn_gossip_outbox_notes(fs->core->out), GN_GOSSIP_NOTES_MAX);
     GN_LIST_EACH (struct gn_gossip_feed, f, node, &fs->verified) {
         const bool is_recent = fs->core->now - f->advanced < GREETED_FOR;
-        const struct gn_gossip_note note = compose_note(f, link);
+        struct gn_gossip_note note = compose_note(f, link);
+        note.check = is_publisher(f, link) ? f->check : 0;
         if ((is_recent || is_publisher(f, link)) && has_note_room(&out))
             gn_gossip_note_write(&out, &note);
     }
@@ -207,7 +208,8 @@ void gn_gossip_notes_record(struct gn_gossip_feed *f, unsigned link, const struc
     r->supply = note->supply;
     r->credit = note->credit;
     r->sent = (uint32_t)gn_max(gn_gossip_reader_position(r), note->must_restart ? 0 : r->sent);
-    f->confirmed = (uint32_t)gn_max(f->confirmed, gn_min(note->next, f->next));
+    if (r->disputed == 0)
+        f->confirmed = (uint32_t)gn_max(f->confirmed, gn_min(note->next, f->next));
     if (note->must_restart)
         r->announced = 0;
     /* The frames that were sent may have been refused. The neighbour asks for them only if it knows that they exist. */

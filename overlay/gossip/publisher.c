@@ -2,6 +2,7 @@
 #include "overlay/gossip/publisher.h"
 
 #include "base/check.h"
+#include "base/minmax.h"
 #include "base/unfilled.h"
 #include "overlay/gossip/broadcast.h"
 #include "overlay/gossip/outbox.h"
@@ -17,7 +18,7 @@
  * frame would delay the first messages of a burst. */
 #define SHORT_BATCHES 16U
 #define SESSIONS_AHEAD 60U
-#define SESSION_MIN_S 60U /* A neighbour's greeting may be a lie, so it ends only a session of at least this age. */
+#define DISPUTE_PAUSE GN_MINUTES(1) /* A greeting may be a lie, so at most one session ends in this time. */
 
 /* ---- Sessions ---- */
 
@@ -33,41 +34,40 @@ static uint32_t choose_session(const struct gn_gossip_core *c)
 static bool is_session_used(const struct gn_gossip_publisher *p)
 {
     const struct gn_gossip_feeds *fs = p->feeds;
-    const struct gn_gossip_feed *f =
-        gn_gossip_feeds_find(fs, gn_gossip_feeds_key(fs, &fs->core->config.self, p->session));
-    return f && f->next > 0;
+    const uint64_t key = gn_gossip_feeds_key(fs, &fs->core->config.self, p->session);
+    const struct gn_gossip_feed *f = gn_gossip_feeds_find(fs, key);
+    return (f && f->next > 0) || gn_gossip_feeds_replaced_next(fs, key) > 0;
 }
 
-/* Makes sure that this node's feed can take `count` messages. A fast publisher uses up the numbers of a session within
- * a day. A machine that resumes from a snapshot would repeat numbers, which its neighbours would discard. */
-static enum gn_err prepare_own_feed(struct gn_gossip_publisher *p, uint32_t count)
+static enum gn_err start_session(struct gn_gossip_publisher *p)
 {
     struct gn_gossip_feeds *fs = p->feeds;
-    const bool was_restored = fs->has_reused_numbers && fs->core->wall >= p->session + UINT64_C(0) + SESSION_MIN_S;
-    fs->has_reused_numbers = false;
-    if (fs->own && count <= UINT32_MAX - fs->own->next && !was_restored)
-        return GN_OK;
-    if (was_restored)
-        p->session = choose_session(fs->core);
     while (is_session_used(p))
         p->session++;
     const struct gn_gossip_frame first = {.publisher = fs->core->config.self, .session = p->session, .number = 1};
     struct gn_gossip_feed *f = gn_gossip_feeds_start(fs, &first);
-    fs->own = f ? f : fs->own;
-    return f ? GN_OK : GN_E_NO_MEMORY;
+    if (!f)
+        return GN_E_NO_MEMORY;
+    fs->own = f;
+    return GN_OK;
 }
 
 /* ---- Frames ---- */
 
-/* Signs, delivers and sends a frame with `count` messages. */
-static enum gn_err publish_frame(struct gn_gossip_publisher *p, struct gn_slice data, uint32_t count, bool is_post)
+enum frame_kind { FRAME_POST = 1U << 0, FRAME_REPEAT = 1U << 1 };
+
+/* Signs, delivers and sends a frame with `count` messages. `kind` has flags of enum frame_kind. */
+static enum gn_err publish_frame(struct gn_gossip_publisher *p, struct gn_slice data, uint32_t count, unsigned kind)
 {
     struct gn_gossip_feeds *fs = p->feeds;
     const struct gn_gossip_core *c = fs->core;
     struct gn_id id;
     uint8_t sig[64];
-    if (prepare_own_feed(p, count))
+    /* A fast publisher uses up the numbers of a session within a day. */
+    const bool has_numbers = fs->own && count <= UINT32_MAX - fs->own->next;
+    if (!has_numbers && start_session(p))
         return GN_E_NO_MEMORY;
+    GN_CHECK(fs->own != nullptr);
     const struct gn_gossip_frame frame = {.type = count > 1U ? GN_GOSSIP_BATCH : GN_GOSSIP_MESSAGE,
                                           .topic = fs->tag,
                                           .publisher = c->config.self,
@@ -81,9 +81,11 @@ static enum gn_err publish_frame(struct gn_gossip_publisher *p, struct gn_slice 
     uint8_t *bytes = gn_gossip_outbox_scratch(c->out);
     const size_t len = gn_gossip_frame_write(bytes, GN_GOSSIP_LONG_FRAME_MAX, &frame);
     GN_CHECK(len == GN_GOSSIP_MESSAGE_HEAD + data.len && fs->own->early.len == 0);
-    const bool is_kept = gn_gossip_feed_keep(fs->own, &frame, &id, gn_slice_of(bytes, len)) != nullptr;
-    const enum gn_err err = is_kept ? gn_gossip_broadcast_deliver(fs->own) : GN_E_NO_MEMORY;
-    fs->own->posts += is_post && !err ? count : 0;
+    struct gn_gossip_kept *m = gn_gossip_feed_keep(fs->own, &frame, &id, gn_slice_of(bytes, len));
+    if (m)
+        m->is_repeat = kind & FRAME_REPEAT;
+    const enum gn_err err = m ? gn_gossip_broadcast_deliver(fs->own) : GN_E_NO_MEMORY;
+    fs->own->posts += (kind & FRAME_POST) && !err ? count : 0;
     gn_gossip_broadcast_advance(fs->own);
     return err;
 }
@@ -93,7 +95,7 @@ enum gn_err gn_gossip_publisher_close_batch(struct gn_gossip_publisher *p)
     struct gn_gossip_core *c = p->feeds->core;
     if (p->batch.count == 0)
         return GN_OK;
-    const enum gn_err err = publish_frame(p, gn_gossip_batch_finish(&p->batch, c), p->batch.count, true);
+    const enum gn_err err = publish_frame(p, gn_gossip_batch_finish(&p->batch, c), p->batch.count, FRAME_POST);
     gn_timer_set(&c->timers, &p->timer, err ? c->now + BATCH_RETRY : GN_TIME_NEVER);
     if (!err)
         gn_gossip_batch_clear(&p->batch, c);
@@ -120,10 +122,55 @@ static enum gn_err publish_alone(struct gn_gossip_publisher *p, const struct gn_
     struct gn_gossip_core *c = p->feeds->core;
     uint8_t sealed[GN_GOSSIP_MESSAGE_MAX] GN_UNFILLED;
     const struct gn_slice data = in->packer ? in->packer->seal(sealed, in->packer, in->data, 1, c->env->rng) : in->data;
-    if (gn_gossip_publisher_close_batch(p) || publish_frame(p, data, 1, in->type != GN_GOSSIP_IN_PUBLISH))
+    if (gn_gossip_publisher_close_batch(p) ||
+        publish_frame(p, data, 1, in->type == GN_GOSSIP_IN_PUBLISH ? 0 : FRAME_POST))
         return GN_E_NO_MEMORY;
     c->own_frames++;
     return GN_OK;
+}
+
+/* ---- Disputes ---- */
+
+/* Moves the unacknowledged frames of `former` to the current session. */
+static void repeat_frames(struct gn_gossip_publisher *p, struct gn_gossip_feed *former)
+{
+    for (const struct gn_gossip_kept *m; (m = gn_gossip_log_first(&former->log)); gn_gossip_feed_evict(former)) {
+        const struct gn_slice data = gn_slice_of(m->frame + GN_GOSSIP_MESSAGE_HEAD, m->len - GN_GOSSIP_MESSAGE_HEAD);
+        const uint32_t posts =
+            gn_gossip_feed_count_posts(former, m->number) - gn_gossip_feed_count_posts(former, m->end);
+        if (m->end > former->confirmed &&
+            publish_frame(p, data, m->end - m->number, FRAME_REPEAT | (posts > 0 ? FRAME_POST : 0)))
+            p->feeds->evicted += posts;
+    }
+}
+
+/* A machine that resumes from a snapshot reuses numbers, so its neighbours discard its frames. It also loses all of its
+ * links. A neighbour that does not dispute the feed therefore either disappears, or acknowledges the frames. In the
+ * second case, the greeting may be a lie, and repeated messages would arrive twice. */
+void gn_gossip_publisher_settle_dispute(struct gn_gossip_publisher *p)
+{
+    struct gn_gossip_feeds *fs = p->feeds;
+    struct gn_gossip_feed *former = fs->own;
+    uint32_t disputed = 0;
+    bool has_witness = false;
+    if (!former || fs->core->now < p->settle_after)
+        return;
+    GN_GOSSIP_EACH_LINK (i, fs) {
+        disputed = (uint32_t)gn_max(disputed, former->readers[i].disputed);
+        has_witness = has_witness || (fs->links[i].has_greeted && former->readers[i].disputed == 0);
+    }
+    if (disputed == 0 || (has_witness && former->confirmed < disputed))
+        return;
+    p->session = choose_session(fs->core);
+    if (start_session(p))
+        return;
+    p->settle_after = fs->core->now + DISPUTE_PAUSE;
+    if (!has_witness)
+        repeat_frames(p, former);
+    GN_GOSSIP_EACH_LINK (i, fs)
+        former->readers[i].disputed = 0;
+    gn_gossip_broadcast_advance(former);
+    gn_gossip_broadcast_advance(fs->own);
 }
 
 /* ---- Messages ---- */
@@ -144,6 +191,7 @@ enum gn_err gn_gossip_publisher_publish(struct gn_gossip_publisher *p, const str
     struct gn_gossip_core *c = p->feeds->core;
     if (in->data.len + (in->packer ? in->packer->overhead : 0) > GN_GOSSIP_MESSAGE_MAX)
         return GN_E_LIMIT;
+    gn_gossip_publisher_settle_dispute(p);
     if (must_wait(p, in->type))
         return GN_E_AGAIN;
     const bool is_batched = may_batch && (p->batch.count > 0 || gn_time_sub(c->now, p->published_at) < BATCH_GAP);

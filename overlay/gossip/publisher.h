@@ -14,6 +14,7 @@ struct gn_gossip_publisher {
     struct gn_gossip_feeds *feeds;
     uint32_t session;
     gn_time_us published_at;
+    gn_time_us settle_after;      /* No dispute ends a session before this time. */
     struct gn_gossip_batch batch; /* The accepted posts that are not signed yet. */
     struct gn_timer timer;
     struct gn_ratelimit short_batches;
@@ -28,6 +29,9 @@ enum gn_err gn_gossip_publisher_publish(struct gn_gossip_publisher *p, const str
                                         bool may_batch);
 /* Publishes the open batch. Must be called when `timer` fires. After GN_E_NO_MEMORY, the timer tries again. */
 enum gn_err gn_gossip_publisher_close_batch(struct gn_gossip_publisher *p);
+/* Starts a new session if neighbours have contradicted the current one. Must be called after a neighbour's greeting or
+ * notes, and after the end of a link. */
+void gn_gossip_publisher_settle_dispute(struct gn_gossip_publisher *p);
 /* Implements gn_gossip_count_unacknowledged. GN_GOSSIP_NO_LINK selects the posts that no neighbour has acknowledged. */
 uint64_t gn_gossip_publisher_count_unacknowledged(const struct gn_gossip_publisher *p, unsigned link);
 

@@ -1,7 +1,8 @@
 /* overlay/gossip/repair.c - replaces a source that does not deliver what other neighbours have noted.
  *
  * Notes are not signed, so a neighbour can offer frames that do not exist. Such a neighbour becomes the source once, is
- * distrusted afterwards, and then displaces a working source only rarely and briefly.
+ * distrusted afterwards, and then displaces a working source only rarely and briefly. A link that starts while a feed
+ * is busy is distrusted too.
  */
 #include "overlay/gossip/repair.h"
 
@@ -15,7 +16,8 @@
 #define TREE_WAIT_MIN GN_MS(80)
 #define TREE_WAIT_MAX GN_MS(400)
 #define SHORT_WAIT GN_MS(100)
-#define LONG_WAIT GN_SECONDS(4) /* Large frames can queue for this long, and their duplicates are expensive. */
+#define LONG_WAIT GN_SECONDS(4)      /* Large frames can queue for this long, and their duplicates are expensive. */
+#define ROUND_TRIP_MAX GN_SECONDS(1) /* A neighbour can feign any round-trip time. */
 #define DOUBLINGS_MAX 3U
 #define DISTRUST_FOR GN_MINUTES(10)
 #define SKIP_SECONDS 2U
@@ -103,7 +105,7 @@ static gn_time_us patience(const struct gn_gossip_feed *f, unsigned spare)
     if (source == GN_GOSSIP_NO_LINK)
         return f->flow.is_busy ? 0 : tree_wait(f->feeds);
     const struct gn_gossip_kept *last = gn_gossip_log_last(&f->log);
-    const gn_time_us short_wait = SHORT_WAIT + 2U * round_trip(f->feeds, source);
+    const gn_time_us short_wait = SHORT_WAIT + 2U * gn_time_min(round_trip(f->feeds, source), ROUND_TRIP_MAX);
     const bool is_spare_better = is_distrusted(f, source) && !is_distrusted(f, spare);
     const bool is_spare_worse = f->flow.is_busy && is_distrusted(f, spare) && !is_distrusted(f, source);
     const bool has_noted = f->readers[source].needs > f->next;
@@ -137,11 +139,12 @@ static void ask_neighbour(struct gn_gossip_feed *f, unsigned link)
 {
     struct gn_gossip_feeds *fs = f->feeds;
     struct gn_gossip_repair *r = &f->repair;
-    if (r->source != GN_GOSSIP_NO_LINK && f->next < r->owed)
+    const bool has_failed = r->source != GN_GOSSIP_NO_LINK && f->next < r->owed;
+    if (has_failed)
         fs->links[r->source].distrusted_until = fs->core->now + DISTRUST_FOR;
     if (r->source != GN_GOSSIP_NO_LINK && f->flow.is_busy)
-        gn_gossip_notes_request(f, r->source, 0); /* This note withdraws the credit. */
-    r->attempts += r->source != GN_GOSSIP_NO_LINK;
+        gn_gossip_notes_request(f, r->source, 0);    /* This note withdraws the credit. */
+    r->attempts = has_failed ? r->attempts + 1U : 0; /* Only a source that was too slow lengthens the next wait. */
     r->source = link;
     r->former = GN_GOSSIP_NO_LINK;
     r->must_restart = true;
@@ -211,6 +214,13 @@ gn_time_us gn_gossip_repair_skip_time(const struct gn_gossip_feed *f)
 }
 
 /* ---- Events ---- */
+
+/* A liar could otherwise regain its trust by reconnecting, also under another id. */
+void gn_gossip_repair_on_link(struct gn_gossip_feeds *fs, unsigned link)
+{
+    if (fs->busy_len > 0)
+        fs->links[link].distrusted_until = fs->core->now + DISTRUST_FOR;
+}
 
 void gn_gossip_repair_on_frame(struct gn_gossip_feed *f, unsigned link)
 {

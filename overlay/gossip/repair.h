@@ -11,6 +11,8 @@
 gn_time_us gn_gossip_repair_update(struct gn_gossip_feed *f);
 /* Returns the time at which the gap before the first early frame is skipped. */
 gn_time_us gn_gossip_repair_skip_time(const struct gn_gossip_feed *f);
+/* Records that `link` has a new neighbour. */
+void gn_gossip_repair_on_link(struct gn_gossip_feeds *fs, unsigned link);
 /* These two functions record that the neighbour on `link` has sent a new frame, or a duplicate. */
 void gn_gossip_repair_on_frame(struct gn_gossip_feed *f, unsigned link);
 void gn_gossip_repair_on_duplicate(struct gn_gossip_feed *f, unsigned link);

@@ -205,6 +205,16 @@ bool gn_gossip_window_exceeds_credit(const struct gn_gossip_feed *f, uint32_t nu
     return f->end >= gn_max(f->granted_end, f->flow.limit + GN_GOSSIP_TREE_CREDIT);
 }
 
+/* A neighbour need not note an incomplete round soon, so the frame that completes the round decides. */
+gn_time_us gn_gossip_window_unnoted_since(const struct gn_gossip_feed *f, unsigned link)
+{
+    const uint64_t round_end = f->end - backlog_of(f, link) + GN_GOSSIP_ROUND;
+    const struct gn_gossip_kept *m = gn_gossip_log_find(&f->log, gn_gossip_reader_position(&f->readers[link]));
+    while (m && m->offset + gn_gossip_kept_cost(m) < round_end)
+        m = gn_gossip_log_find(&f->log, m->end);
+    return m ? m->arrived : GN_TIME_NEVER;
+}
+
 bool gn_gossip_window_is_behind(const struct gn_gossip_feed *f, unsigned link)
 {
     return f->flow.is_busy && backlog_of(f, link) > gn_max(window_of(f) / 4U, GN_GOSSIP_ROUND);

@@ -17,6 +17,8 @@ void gn_gossip_window_renew_credit(struct gn_gossip_feed *f);
 bool gn_gossip_window_is_full(const struct gn_gossip_feed *f, size_t unsigned_len);
 /* Returns true if a new frame that starts with `number` exceeds every credit that this node has given. */
 bool gn_gossip_window_exceeds_credit(const struct gn_gossip_feed *f, uint32_t number);
+/* Returns the arrival time of the oldest round that the neighbour on `link` has not noted, or GN_TIME_NEVER. */
+gn_time_us gn_gossip_window_unnoted_since(const struct gn_gossip_feed *f, unsigned link);
 /* Returns true if the neighbour on `link` lacks more than a quarter of the window. */
 bool gn_gossip_window_is_behind(const struct gn_gossip_feed *f, unsigned link);
 

@@ -11,10 +11,14 @@
 
 int LLVMFuzzerInitialize(int *, char ***)
 {
-    static const struct gn_gossip_note notes[] = {
-        {.feed = 1, .next = 2},
-        {.feed = 2, .supply = GN_GOSSIP_SUPPLY_NONE, .must_restart = true},
-        {.feed = 3, .next = UINT32_MAX, .credit = UINT32_MAX, .first = UINT32_MAX, .supply = GN_GOSSIP_SUPPLY_CREDIT}};
+    static const struct gn_gossip_note notes[] = {{.feed = 1, .next = 2},
+                                                  {.feed = 2, .supply = GN_GOSSIP_SUPPLY_NONE, .must_restart = true},
+                                                  {.feed = 3,
+                                                   .next = UINT32_MAX,
+                                                   .credit = UINT32_MAX,
+                                                   .first = UINT32_MAX,
+                                                   .check = UINT32_MAX,
+                                                   .supply = GN_GOSSIP_SUPPLY_CREDIT}};
     for (size_t i = 0; i < GN_ARRAY_LEN(notes); i++) {
         uint8_t bytes[GN_GOSSIP_NOTE_MAX];
         struct gn_writer out;

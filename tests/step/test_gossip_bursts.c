@@ -117,6 +117,20 @@ static void a_faulty_subscriber_slows_the_others_at_most_to_the_floor(void **sta
     }
 }
 
+/* Each node may try the liar once, because its first link is as old as the others. */
+static void a_liar_that_reconnects_does_not_pause_a_busy_feed_again(void **)
+{
+    static const gn_time_us stays[] = {GN_SECONDS(2), GN_SECONDS(9), GN_SECONDS(40)};
+    for (size_t i = 0; i < 2U * GN_ARRAY_LEN(stays); i++) {
+        const bool is_below_floor = i % 2U == 1U;
+        struct gossip_workload w = equal_lines(4, 100000, is_below_floor ? 30 : 80);
+        w.client_rate = is_below_floor ? MB / 4U : w.client_rate;
+        w.fault = GOSSIP_LINES_RETURNS;
+        w.fault_after = stays[i / 2U];
+        assert_in_range(expect_no_loss(&w).pauses, 0, 1);
+    }
+}
+
 /* test_gossip_workloads.c runs more workloads. */
 static void random_workloads_lose_nothing(void **state)
 {
@@ -172,6 +186,7 @@ int main(void)
         cmocka_unit_test(requests_outlast_the_queues_of_a_slow_publisher),
         cmocka_unit_test(a_slow_subscriber_of_a_space_slows_the_publisher_and_loses_nothing),
         cmocka_unit_test(a_faulty_subscriber_slows_the_others_at_most_to_the_floor),
+        cmocka_unit_test(a_liar_that_reconnects_does_not_pause_a_busy_feed_again),
         cmocka_unit_test(random_workloads_lose_nothing),
         cmocka_unit_test(the_end_of_a_burst_arrives),
         cmocka_unit_test(all_topics_share_the_floor),

@@ -22,6 +22,7 @@ enum gossip_lines_fault {
     GOSSIP_LINES_MUTE,    /* The node sends no notes. */
     GOSSIP_LINES_SELFISH, /* The node forwards no frame, although its notes offer them. */
     GOSSIP_LINES_BOASTS,  /* The node forwards no frame, and its notes offer numbers that do not exist. */
+    GOSSIP_LINES_RETURNS, /* The node boasts, and leaves and joins the topics again after each `fault_after`. */
     GOSSIP_LINES_CRAWLS,  /* The node's notes always request the first message. */
 };
 
@@ -50,6 +51,7 @@ struct gossip_outcome {
     uint64_t skipped;        /* The sum of `missed`. */
     uint64_t unreported;     /* The lost deliveries that no `missed` has reported. */
     gn_time_us longest_wait; /* The longest time for which a publisher has waited with one message. */
+    unsigned pauses;         /* The most pauses of over a second between the deliveries of one node. */
     gn_time_us duration;     /* The time from the start of the bursts to the last delivery. */
     uint64_t sent_bytes;     /* The bytes of all frames since the start of the bursts. */
     uint64_t published;

@@ -271,12 +271,66 @@ static void a_message_published_before_there_is_a_neighbour_is_heard(void **stat
     assert_int_equal(gossip_bus_join(b, 1), GN_OK);
     assert_int_equal(gossip_bus_say(b, 1, "a", 1), GN_OK);
     assert_int_equal(neighbours(b, 1), 0);
-    gossip_bus_run(b, GN_SECONDS(10)); /* The next search of the other member finds the publisher. */
+    gossip_bus_run(b, GN_SECONDS(5)); /* The next search of the other member finds the publisher. */
     assert_int_equal(b->members[0].heard_len, 1);
     assert_int_equal(gossip_bus_say(b, 1, "b", 1), GN_OK);
     assert_int_equal(b->members[0].heard_len, 2);
     assert_int_equal(b->members[0].heard[1].message.missed, 0);
     end(b);
+}
+
+/* An engine has no state outside its inputs, so a second bus with the same inputs holds a snapshot. */
+static void restore_publisher(unsigned forgotten, unsigned further, gn_time_us pause)
+{
+    struct gossip_bus *b = begin(3), *snapshot = begin(3);
+    assert_int_equal(gossip_bus_say(b, 0, "a", 1), GN_OK);
+    assert_int_equal(gossip_bus_say(snapshot, 0, "a", 1), GN_OK);
+    gossip_bus_run(b, GN_SECONDS(1));
+    gossip_bus_run(snapshot, GN_SECONDS(1));
+    for (unsigned i = 0; i < forgotten; i++)
+        assert_int_equal(gossip_bus_say(b, 0, "b", 1), GN_OK);
+    b->members[0].silent = true;
+    gossip_bus_run(b, pause);
+    struct gn_gossip *original = b->members[0].engine;
+    b->members[0].engine = snapshot->members[0].engine;
+    snapshot->members[0].engine = original;
+
+    b->members[0].heard_len = 0;
+    for (unsigned i = 0; i < further; i++) /* The connections of the snapshot no longer exist. */
+        assert_int_equal(gossip_bus_say(b, 0, &(uint8_t){(uint8_t)i}, 1), GN_OK);
+    b->members[0].silent = false;
+    for (size_t i = 1; i < b->len; i++) {
+        const struct gn_gossip_input down = {.type = GN_GOSSIP_IN_DOWN, .peer = b->members[i].contact};
+        assert_int_equal(gossip_bus_step(b, 0, down), GN_OK);
+        assert_int_equal(
+            gossip_bus_step(b, 0, (struct gn_gossip_input){.type = GN_GOSSIP_IN_SUGGEST, .peer = down.peer}), GN_OK);
+    }
+    gossip_bus_run(b, GN_SECONDS(10));
+    for (size_t i = 1; i < b->len; i++) {
+        assert_int_equal(b->members[i].heard_len, 1U + forgotten + further);
+        for (unsigned n = 0; n < further; n++)
+            assert_int_equal(b->members[i].heard[1U + forgotten + n].first, n);
+    }
+    unsigned own = 0;
+    for (size_t i = 0; i < b->members[0].heard_len; i++)
+        own += b->members[0].heard[i].first < further;
+    assert_int_equal(own, further);
+    assert_int_equal(gn_gossip_count_unacknowledged(b->members[0].engine, &b->topic, NULL), 0);
+    gn_gossip_free(snapshot->members[0].engine); /* Each engine uses the environment of the other bus. */
+    snapshot->members[0].engine = b->members[0].engine;
+    b->members[0].engine = NULL;
+    gossip_bus_fini(b);
+    free(b);
+    end(snapshot);
+}
+
+static void a_publisher_that_resumes_from_a_snapshot_loses_no_message(void **)
+{
+    for (unsigned further = 1; further <= 3; further++) {
+        restore_publisher(2, further, GN_SECONDS(20));
+        restore_publisher(2, further, GN_HOURS(1));
+    }
+    restore_publisher(0, 2, GN_SECONDS(20));
 }
 
 static void who_joins_again_within_a_second_says_something_new(void **state)
@@ -569,6 +623,7 @@ int main(void)
         cmocka_unit_test(a_topic_of_only_neighbours_shuffles_ever_more_rarely),
         cmocka_unit_test(a_member_that_leaves_is_no_neighbour_any_more),
         cmocka_unit_test(a_message_published_before_there_is_a_neighbour_is_heard),
+        cmocka_unit_test(a_publisher_that_resumes_from_a_snapshot_loses_no_message),
         cmocka_unit_test(who_joins_again_within_a_second_says_something_new),
         cmocka_unit_test(a_restart_in_the_second_of_a_join_starts_a_new_session),
         cmocka_unit_test(limits_are_told_to_the_publisher),

@@ -88,6 +88,21 @@ static void a_full_table_replaces_the_longest_idle_feed(void **)
     assert_int_equal(info().cached, 0);
 }
 
+static void many_sessions_do_not_let_a_replaced_feed_be_replayed(void **)
+{
+    for (uint32_t session = 1; session <= 69000; session++) {
+        assert_int_equal(send_message(session, 1, 1), GN_OK);
+        if (session % 1000U == 0)
+            gossip_bus_run(&bus, GN_SECONDS(1));
+    }
+    assert_int_equal(send_message(1, 1, 1), GN_OK);
+    assert_int_equal(info().delivered, 69000);
+    assert_int_equal(send_message(1, 2, 1), GN_OK);
+    assert_int_equal(send_message(1, 1, 1), GN_OK);
+    assert_int_equal(info().delivered, 69001);
+    assert_int_equal(info().duplicates, 2);
+}
+
 static void frames_beyond_the_credit_are_refused_without_a_ban(void **)
 {
     const size_t len = 16384U - GN_GOSSIP_MESSAGE_HEAD - GN_GOSSIP_FRAME_COST;
@@ -170,6 +185,24 @@ static void frames_that_are_requested_again_and_again_are_sent_at_the_floor(void
     assert_in_range(sent[GN_GOSSIP_MESSAGE], 4 + 64 + 20, 4 + 64 + 22);
 }
 
+static gn_time_us unnoted_since(size_t member)
+{
+    return gn_gossip_unnoted_since(bus.members[0].engine, &bus.topic, &bus.members[member].contact.id);
+}
+
+static void a_forwarder_knows_since_when_a_neighbour_lacks_a_round(void **)
+{
+    const gn_time_us began = bus.now;
+    for (uint32_t number = 1; number <= 10; number++) {
+        assert_int_equal(send_message(1, number, 8000), GN_OK);
+        gossip_bus_run(&bus, GN_MS(100));
+    }
+    assert_int_equal(unnoted_since(1), GN_TIME_NEVER);
+    assert_int_equal(unnoted_since(2), began + GN_MS(100));
+    send_note(2, (struct gn_gossip_note){.feed = gossip_puppet_feed(nullptr, 1), .next = 10});
+    assert_int_equal(unnoted_since(2), GN_TIME_NEVER);
+}
+
 static void only_an_unknown_feed_needs_a_recent_date(void **)
 {
     assert_int_equal(gossip_puppet_message(&bus, 1, (struct gossip_puppet_message){1, 1, 1, 3600}), GN_E_EXPIRED);
@@ -241,17 +274,17 @@ static void a_node_reports_the_messages_that_it_has_skipped_itself(void **)
     assert_int_equal(sent[GN_GOSSIP_NOTES], 1);
 }
 
-/* A machine reuses numbers if it resumes from a snapshot. */
-static void a_publisher_whose_numbers_were_used_starts_a_new_session(void **)
+/* A repeated message would reach the other neighbour twice. */
+static void a_false_greeting_repeats_no_message_and_ends_one_session_a_minute(void **)
 {
     const struct gossip_bus_member *m = &bus.members[0];
     assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
     const uint32_t session = m->heard[0].message.session;
-    gossip_bus_run(&bus, GN_MINUTES(1));
-    for (unsigned i = 0; i < 2; i++) { /* The second greeting may be a lie, and does not end the young session. */
+    for (unsigned i = 0; i < 2; i++) {
         const uint64_t feed = gossip_puppet_feed(&m->contact.id, m->heard[i].message.session);
-        const struct gn_gossip_note note = {.feed = feed, .next = 50};
-        assert_int_equal(gossip_puppet_note(&bus, 1, GN_GOSSIP_GREETING, note), GN_OK);
+        const struct gn_gossip_note lie = {.feed = feed, .next = 50};
+        assert_int_equal(gossip_puppet_note(&bus, 1, GN_GOSSIP_GREETING, lie), GN_OK);
+        send_note(2, (struct gn_gossip_note){.feed = feed, .next = 2});
         assert_int_equal(gossip_bus_say(&bus, 0, "x", 1), GN_OK);
         assert_true(m->heard[i + 1U].message.session > session);
         assert_int_equal(m->heard[i + 1U].message.number, i + 1U);
@@ -300,7 +333,9 @@ static void only_the_canonical_form_of_a_note_is_decoded(void **)
     assert_int_equal(decode_note("\x00\x85\x00", 3), GN_E_MALFORMED);
     assert_int_equal(decode_note("\x02\x05", 2), GN_E_MALFORMED);
     assert_int_equal(decode_note("\x03\x05", 2), GN_E_MALFORMED);
-    assert_int_equal(decode_note("\x10\x05", 2), GN_E_MALFORMED);
+    assert_int_equal(decode_note("\x10\x05\x01", 3), GN_OK);
+    assert_int_equal(decode_note("\x10\x05\x00", 3), GN_E_MALFORMED);
+    assert_int_equal(decode_note("\x20\x05", 2), GN_E_MALFORMED);
     assert_int_equal(decode_note("\x08\x05\x06", 3), GN_E_MALFORMED);
     assert_int_equal(decode_note("\x08\x05\x00", 3), GN_E_MALFORMED);
 }
@@ -312,16 +347,18 @@ int main(void)
         TEST(the_feeds_that_only_notes_have_named_are_limited_and_expire),
         TEST(a_link_that_ends_takes_only_its_own_unverified_feeds_along),
         TEST(a_full_table_replaces_the_longest_idle_feed),
+        TEST(many_sessions_do_not_let_a_replaced_feed_be_replayed),
         TEST(frames_beyond_the_credit_are_refused_without_a_ban),
         TEST(frames_above_the_rate_limit_are_dropped_without_a_ban),
         TEST(a_backlog_does_not_displace_the_unacknowledged_frames_of_a_quiet_feed),
         TEST(many_short_backlogs_do_not_displace_the_window_of_another_topic),
         TEST(frames_that_are_requested_again_and_again_are_sent_at_the_floor),
+        TEST(a_forwarder_knows_since_when_a_neighbour_lacks_a_round),
         TEST(only_an_unknown_feed_needs_a_recent_date),
         TEST(a_gap_is_skipped_soon_only_if_no_neighbour_offers_the_frame),
         TEST(a_source_that_greets_again_or_passes_a_gap_is_replaced),
         TEST(a_node_reports_the_messages_that_it_has_skipped_itself),
-        TEST(a_publisher_whose_numbers_were_used_starts_a_new_session),
+        TEST(a_false_greeting_repeats_no_message_and_ends_one_session_a_minute),
         TEST(a_neighbour_of_release_0_9_gets_every_message_and_no_note),
         cmocka_unit_test(only_the_canonical_form_of_a_note_is_decoded),
     };

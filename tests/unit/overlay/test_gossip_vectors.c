@@ -91,7 +91,9 @@ static void make(struct world *w)
     uint8_t note_bytes[GN_GOSSIP_NOTE_MAX];
     struct gn_writer note;
     gn_writer_init(&note, note_bytes, sizeof note_bytes);
-    gn_gossip_note_write(&note, &(struct gn_gossip_note){1, 300, 70000, 5, GN_GOSSIP_SUPPLY_CREDIT, true});
+    const struct gn_gossip_note fields = {
+        .feed = 1, .next = 300, .credit = 70000, .first = 5, .supply = GN_GOSSIP_SUPPLY_CREDIT, .must_restart = true};
+    gn_gossip_note_write(&note, &fields);
     put(w, "note", gn_slice_of(note_bytes, note.len));
     w->len += (size_t)snprintf(w->text + w->len, sizeof w->text - w->len, "\n}\n");
     gn_gossip_free(w->g);
