@@ -134,9 +134,6 @@ GN_MUST_CHECK enum gn_err gn_topics_publish_packed(struct gn_topics_subscription
 bool gn_topics_has_slow_neighbour(struct gn_topics_subscription *s);
 /* Returns true while the subscribed topic is slowed for a program on this node. */
 bool gn_topics_has_slow_program(const struct gn_topics_subscription *s);
-/* Returns true if this node's next message may wait behind its earlier messages, at a member that is slowed. Only the
- * neighbours report that, so the answer also depends on the recent volume if the topic has further `members`. */
-bool gn_topics_may_lag(const struct gn_topics_subscription *s, size_t members);
 
 /* Returns the number of users' messages that this node has published since it joined the topic. */
 uint64_t gn_topics_posted(const struct gn_topics *t, const struct gn_id *target);

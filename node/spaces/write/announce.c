@@ -49,9 +49,10 @@ struct gn_announce_space {
     gn_time_us suggested_at; /* When members were last suggested to the topic, or when the topic was joined. */
     gn_time_us rescue_at;    /* When rescue_topic next searches, or 0. */
     unsigned rescues;
-    bool wrote;         /* True if a local write has not been published in the topic yet. */
-    bool skips_gossip;  /* True if the unpublished writes reach the members by push instead. */
-    uint64_t published; /* The last change number that was published in the topic. */
+    gn_time_us watch_until; /* Until this time, a neighbour that lags may lack a gossiped write. */
+    bool wrote;             /* True if a local write has not been published in the topic yet. */
+    bool skips_gossip;      /* True if the unpublished writes reach the members by push instead. */
+    uint64_t published;     /* The last change number that was published in the topic. */
     /* The messages for the submitted batch, each after its length (u32). They are built before the next batch can
      * replace their entries, and are published after the sync. */
     struct gn_buffer messages;
@@ -82,6 +83,8 @@ static void mark_announce_busy(struct gn_announce_space *sp)
 #define PLAIN_MAX (GN_GOSSIP_MESSAGE_MAX - NONCE - TAG)
 #define RESCUE_PAUSE GN_SECONDS(5) /* The pause grows by a second after each search. */
 #define RESCUE_PAUSE_MAX GN_MINUTES(2)
+#define LAG_MIN GN_MS(500)      /* A neighbour that keeps up acknowledges messages within this time. */
+#define LAG_WATCH GN_SECONDS(2) /* This time includes a tick at which a write is older than LAG_MIN. */
 #define PAD_TO 256U
 #define LEFT_NOTICE "\3" /* The publisher has left the space. */
 #define SUSPICION 2U     /* This byte and a node id report a silent member. */
@@ -95,6 +98,29 @@ static void derive_key(struct gn_id *out, const struct gn_announce_space *sp, co
     const struct gn_slice pieces[] = {gn_slice_str(label), gn_slice_of(ticket->space.b, GN_ID_BYTES)};
     gn_hash_pieces(out->b, sizeof out->b, gn_replica_traffic_key(sp->replica, NULL), sizeof ticket->read_key, pieces,
                    GN_ARRAY_LEN(pieces));
+}
+
+/* A gossiped write waits behind the earlier messages of its publisher, wherever a member is slow. Only the node before
+ * that member knows it, and hands the write over in a sync. The member then forwards the write in further syncs. */
+static void sync_lagging_neighbours(struct gn_announce_space *sp)
+{
+    const gn_time_us now = gn_os_clock_now();
+    if (!sp->subscription || now >= sp->watch_until)
+        return;
+    const struct gn_gossip *gossip = gn_topics_gossip(sp->announce->env->topics);
+    struct gn_gossip_neighbour neighbours[GN_GOSSIP_ACTIVE_MAX];
+    const size_t len = gn_gossip_neighbours(gossip, &sp->topic, neighbours, GN_ARRAY_LEN(neighbours));
+    for (size_t i = 0; i < len && i < GN_ARRAY_LEN(neighbours); i++) {
+        const struct gn_id *peer = &neighbours[i].contact.id;
+        if (gn_time_sub(now, gn_gossip_unnoted_since(gossip, &sp->topic, peer)) >= LAG_MIN)
+            gn_members_want(sp->members, peer, false);
+    }
+}
+
+static void note_gossiped_writes(struct gn_announce_space *sp)
+{
+    sp->watch_until = gn_os_clock_now() + LAG_WATCH;
+    sync_lagging_neighbours(sp);
 }
 
 struct received_message {
@@ -151,6 +177,7 @@ static void store_gossiped_entries(struct gn_announce_space *sp, const struct gn
     gn_delivery_end(&m.delivery, m.needs_sync || r.failed,
                     &(struct gn_delivery_sink){store_gossiped_item, judge_gossiped_item, &m});
     gn_members_note_activity(sp->members);
+    note_gossiped_writes(sp);
     if (m.needs_sync)
         gn_members_want(sp->members, publisher, false);
 }
@@ -360,10 +387,9 @@ static void announce_changes_to_members(struct gn_announce_space *sp)
     gn_reader_init(&r, gn_buffer_slice(&sp->messages));
     while (gn_reader_left(&r) > 0 && !has_failed && !sp->leaving)
         has_failed = publish_message(sp, gn_reader_take(&r, gn_reader_u32(&r))) != GN_OK;
-    /* A write must not wait behind the messages of the space's topics. */
-    const bool may_lag = sp->messages.len > 0 && sp->subscription &&
-                         gn_topics_may_lag(sp->subscription, gn_members_known_len(sp->members));
-    if (sp->needs_sync || has_failed || may_lag)
+    if (sp->messages.len > 0)
+        note_gossiped_writes(sp);
+    if (sp->needs_sync || has_failed)
         gn_members_changed(sp->members, NULL);
     sp->needs_sync = false;
     sp->published = gn_time_min(sp->published, gn_spaces_store_last_durable(a->store));
@@ -833,6 +859,7 @@ void gn_announce_tick(struct gn_announce *a)
         guide_topic(sp);
         rescue_topic(sp);
         report_suspects(sp);
+        sync_lagging_neighbours(sp);
         if (sp->dht_cursor_unsaved && !sp->leaving)
             (void)!save_dht_cursor(sp);
     }
