@@ -7,9 +7,8 @@
  * datagrams, and prints a line of JSON for each connection. The client prints one line at its end. Its modes are: down,
  * up    transfer N bytes requests    make N requests of 64 bytes, 50 at a time connect     make N connections in a row,
  * each with one request oneway      send N unidirectional streams and an empty datagram close       write N bytes in
- * one call, and close immediately pause       download N bytes beside a paused download datagrams   offer N datagrams of
- * 1,000 bytes a second for five seconds, beside an upload
- *   h3          download /file over HTTP/3
+ * one call, and close immediately pause       download N bytes beside a paused download datagrams   offer N datagrams
+ * of 1,000 bytes a second for five seconds, beside an upload h3          download /file over HTTP/3
  *
  * ngtcp2's programs speak only HTTP/3. With that ALPN name, both sides therefore use a few constant frames, and each
  * response has 10 MB.
@@ -17,7 +16,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
+#include <time.h>
 #include <uv.h>
 
 #include <ghostnet/quic.h>
@@ -72,14 +71,22 @@ static void *allocate(size_t size)
     return memory;
 }
 
-static void print_usage_and_end_line(void)
+/* getrusage would include the memory that the parent had before it executed this program. */
+static unsigned long peak_memory_kb(void)
 {
-    struct rusage r;
-    (void)getrusage(RUSAGE_SELF, &r);
-    (void)printf("\"cpu_s\": %.4f, \"rss_kb\": %ld}\n",
-                 (double)(r.ru_utime.tv_sec + r.ru_stime.tv_sec) +
-                     (double)(r.ru_utime.tv_usec + r.ru_stime.tv_usec) / 1e6,
-                 r.ru_maxrss);
+    FILE *file = fopen("/proc/self/status", "r");
+    char text[4096] = "";
+    if (!file)
+        return 0;
+    text[fread(text, 1, sizeof text - 1, file)] = '\0';
+    (void)fclose(file);
+    const char *field = strstr(text, "VmHWM:");
+    return field ? strtoul(field + strlen("VmHWM:"), NULL, 10) : 0;
+}
+
+static void print_costs_and_end_line(void)
+{
+    (void)printf("\"cpu_s\": %.4f, \"rss_kb\": %lu}\n", (double)clock() / CLOCKS_PER_SEC, peak_memory_kb());
     (void)fflush(stdout);
 }
 
@@ -187,7 +194,7 @@ static void on_server_close(struct gn_quic_connection *c, const struct gn_quic_e
         ", \"datagrams\": %" PRIu64 ", \"late\": %" PRIu64 ", \"delay_max_ms\": %" PRIu64 ", ",
         end->err ? gn_err_text(end->err) : "", info.alpn, has_cert ? identity.fingerprint : "", info.bytes_received,
         totals->ended_streams, totals->datagrams, totals->late_datagrams, totals->delay_max_ns / 1000000U);
-    print_usage_and_end_line();
+    print_costs_and_end_line();
     free(totals);
 }
 
@@ -391,7 +398,7 @@ static int run_client(int argc, char **argv)
     (void)uv_run(uv_default_loop(), UV_RUN_DEFAULT);
     (void)printf("{\"received\": %" PRIu64 ", \"streams\": %" PRIu64 ", \"datagrams\": %" PRIu64 ", \"wall_s\": %.4f, ",
                  client.received, client.finished, client.datagrams, (double)(uv_hrtime() - client.began_ns) / 1e9);
-    print_usage_and_end_line();
+    print_costs_and_end_line();
     return client.has_failed;
 }
 

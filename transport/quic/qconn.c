@@ -105,6 +105,7 @@ void gn_qend_forget(struct gn_qengine_link *link)
     gn_alloc_free(q->alloc, link->why);
     gn_qdatagram_clear(&link->datagrams_in, q->alloc);
     (void)gn_map_remove(&q->links, &link->id);
+    q->recent_link = NULL;
     gn_alloc_free(q->alloc, link);
     if (gn_map_len(&q->links) == 0) {
         gn_qstream_trim(q);
@@ -797,6 +798,9 @@ static struct gn_qengine_cid_key cid_key_of(const uint8_t *cid, size_t len)
 
 struct gn_qengine_link *gn_qconn_find(const struct gn_qengine *q, gn_qengine_conn id)
 {
+    if (q->recent_link && q->recent_link->id == id) {
+        return q->recent_link;
+    }
     struct gn_qengine_link **found = gn_map_get(&q->links, &id);
 
     return found ? *found : NULL;

@@ -63,6 +63,7 @@ static void free_closed_stream(struct gn_qstream *s)
 
 static bool stream_event(struct gn_qstream *s, struct gn_qengine_event *out)
 {
+    s->link->recent_stream = s;
     out->stream = s->id;
     out->stream_user = s->user;
     if (take_event_bit(&s->events, GN_QENGINE_WANT_OPENED)) {
@@ -105,6 +106,7 @@ static bool any_stream_event(struct gn_qengine_link *link, struct gn_qengine_eve
 /* Writes the connection's next event to `out`. Delivering CLOSED, which is the last event, may free the connection. */
 static bool link_event(struct gn_qengine_link *link, struct gn_qengine_event *out)
 {
+    link->q->recent_link = link;
     *out = (struct gn_qengine_event){.conn = link->id,
                                      .conn_user = link->user,
                                      .stream = -1,

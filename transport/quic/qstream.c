@@ -51,12 +51,16 @@ enum gn_err gn_qstream_new(struct gn_qengine_link *link, struct gn_qstream **out
         return err;
     }
     gn_qwindow_open(s);
+    link->recent_stream = s;
     *out = s;
     return GN_OK;
 }
 
 struct gn_qstream *gn_qstream_find(const struct gn_qengine_link *link, int64_t id)
 {
+    if (link->recent_stream && link->recent_stream->id == id) {
+        return link->recent_stream;
+    }
     struct gn_qstream **found = gn_map_get(&link->streams, &id);
 
     return found ? *found : NULL;
@@ -165,6 +169,7 @@ void gn_qstream_free(struct gn_qstream *s)
     gn_qwindow_close(s);
     gn_qgaps_fini(&s->gaps, q->alloc);
     (void)gn_map_remove(&s->link->streams, &s->id);
+    s->link->recent_stream = NULL;
     gn_alloc_free(q->alloc, s);
 }
 

@@ -196,8 +196,10 @@ struct gn_qengine_link {
     char alpn[GN_QENGINE_ALPN_MAX + 1];
     struct gn_qengine_finish *finish; /* NULL until gn_qengine_finish is called. */
     struct gn_qengine_datagrams datagrams_out, datagrams_in;
-    bool is_datagrams_turn;  /* True if stream data was sent more recently than a datagram. */
-    struct gn_map streams;   /* Maps a stream id to its struct gn_qstream pointer. */
+    bool is_datagrams_turn; /* True if stream data was sent more recently than a datagram. */
+    struct gn_map streams;  /* Maps a stream id to its struct gn_qstream pointer. */
+    /* The stream that was last created or had an event, or NULL. Most lookups are for that stream. */
+    struct gn_qstream *recent_stream;
     struct gn_list sendable; /* Sorted by urgency. */
     struct gn_list blocked, event_streams;
     uint64_t bytes_sent, bytes_received;
@@ -248,7 +250,9 @@ struct gn_qengine {
     gnutls_datum_t ticket_key;
     struct gn_qticket_store tickets;
     struct gn_map links; /* Maps a gn_qengine_conn handle to its connection. */
-    struct gn_map cids;  /* Maps a struct gn_qengine_cid_key to its connection. */
+    /* The connection that last had an event, or NULL. Most lookups are for that connection. */
+    struct gn_qengine_link *recent_link;
+    struct gn_map cids; /* Maps a struct gn_qengine_cid_key to its connection. */
     /* Maps a stateless reset token to its connection, because a reset has no valid connection id. */
     struct gn_map tokens;
     struct gn_list ready, event_links, closed;

@@ -6,6 +6,8 @@
 /* The bits of a stream's id (RFC 9000 section 2.1). */
 #define ID_IS_SERVERS 1
 #define ID_IS_ONEWAY 2
+/* More streams than this fill a path with their first windows, so a frame that widens each of them is wasted. */
+#define WIDENED_STREAMS_MAX 8U
 
 struct gn_quic_stream {
     struct gn_list_node node;
@@ -47,7 +49,9 @@ static void attach_stream(struct gn_quic_streams *all, struct gn_quic_stream *s)
     gn_list_push_back(&all->list, &s->node);
     (void)gn_qengine_stream_set_user(engine_of(s), all->conn, s->id, s);
     /* With its first window, a message of 1 MB would need several round trips. */
-    gn_qengine_stream_widen(engine_of(s), all->conn, s->id);
+    if (++all->len <= WIDENED_STREAMS_MAX) {
+        gn_qengine_stream_widen(engine_of(s), all->conn, s->id);
+    }
 }
 
 enum gn_err gn_quic_streams_open(struct gn_quic_streams *all, struct gn_quic_stream **out, bool oneway, void *app)
@@ -96,6 +100,7 @@ static void free_stream(struct gn_quic_stream *s)
     const struct gn_quic_end end = s->end;
 
     gn_list_remove(&s->node);
+    s->all->len--;
     if (s->all->handler->on_stream_close) {
         s->all->handler->on_stream_close(s, &end);
     }

@@ -14,6 +14,7 @@ struct gn_quic_streams {
     struct gn_uv_qport *port;
     gn_qengine_conn conn; /* 0 until the handshake has completed. */
     struct gn_list list;
+    size_t len;
     uint64_t bytes_written, bytes_received;
     bool is_server;
     bool is_closing; /* True if the streams accept no more writes. */
