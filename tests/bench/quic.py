@@ -52,13 +52,13 @@ def paused() -> Iterator[Figure]:
         yield "ghostnet", "writer's memory", "MB", server.report()["rss_kb"] / 1000
 
 
-def download(line: Line, size: int) -> Iterator[Figure]:
+def download(line: Line, size: int, systems: list[str], controls: list[str]) -> Iterator[Figure]:
     with Lab(server=Line(), client=line) as lab, Site(lab) as site:
-        for system in PERF if not line.loss_percent else ["ghostnet"]:  # With loss, OpenSSL needs minutes.
+        for system in systems:
             report = site.perf(system, site.perf_server(system), "down", size)
             assert report["received"] == size, report
             yield system, "download", "s", report["wall_s"]
-        for control in ("cubic", "bbr", "bbr2") if not line.loss_percent else ("bbr", "bbr2"):
+        for control in controls:
             server = site.ngtcp2_server(size, f"--cc={control}")
             began = time.monotonic()
             assert site.ngtcp2_client(server) == size
@@ -88,9 +88,10 @@ def datagrams() -> Iterator[Figure]:
 ROWS: dict[str, Callable[[], Iterator[Figure]]] = {
     "loopback": loopback,
     "paused": paused,
-    "dsl": partial(download, Line(50, 10, 30), 20 * MB),
-    "far": partial(download, Line(200, 200, 150, 75), 50 * MB),
-    "lossy": partial(download, Line(50, 50, 150, 75, loss_percent=1), 20 * MB),
+    "dsl": partial(download, Line(50, 10, 30), 20 * MB, list(PERF), ["cubic", "bbr", "bbr2"]),
+    # OpenSSL needs minutes at this distance, and so does CUBIC with loss.
+    "far": partial(download, Line(200, 200, 150, 75), 50 * MB, ["ghostnet"], ["cubic", "bbr", "bbr2"]),
+    "lossy": partial(download, Line(50, 50, 150, 75, loss_percent=1), 20 * MB, ["ghostnet"], ["bbr", "bbr2"]),
     "close": close,
     "datagrams": datagrams,
 }
@@ -113,11 +114,13 @@ def main() -> None:
         parser.error(f"there is no row named '{unknown.pop()}'")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     build_openssl_peer()
-    figures = [{"bench": "quic", "system": system, "metric": f"{name}: {metric}", "unit": unit, "value": value}
-               for name in (arguments.rows or list(ROWS)) * arguments.rounds for system, metric, unit, value in ROWS[name]()]
-    if arguments.json:
-        print("\n".join(map(json.dumps, figures)))
-    else:
+    figures = []
+    for name in (arguments.rows or list(ROWS)) * arguments.rounds:
+        for system, metric, unit, value in ROWS[name]():
+            figures.append({"bench": "quic", "system": system, "metric": f"{name}: {metric}", "unit": unit, "value": value})
+            if arguments.json:
+                print(json.dumps(figures[-1]), flush=True)
+    if not arguments.json:
         print_table(figures)
 
 
