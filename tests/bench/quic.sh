@@ -3,6 +3,6 @@
 # ./dev bench quic [--json] [--rounds N] [ROW...]
 # apt: python3 gcc openssl iproute2 util-linux ngtcp2-client
 # tools: quic_peers
-# all: loopback
+# all: never
 set -euo pipefail
 exec python3 tests/bench/quic.py "$@"

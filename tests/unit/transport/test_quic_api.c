@@ -8,7 +8,7 @@
 #include "tests/support/failing_alloc.h"
 #include "tests/support/gn_cmocka.h"
 
-#define MB 1000000U
+#define MB ((size_t)1000000)
 #define STREAMS_MAX 64U
 
 /* The record of one stream. Streams beyond STREAMS_MAX share the last record. */
