@@ -8,7 +8,7 @@
 #include "base/units.h"
 #include "node/api/replicas.h"
 #include "node/spaces/spaces.h"
-#include "rpc/api/whole.h"
+#include "rpc/api/replicas.h"
 
 #define LAG_WARNING GN_MINUTES(5)
 #define UNPROTECTED_WARNING GN_MINUTES(10) /* An unprotected write is reported for this long. */

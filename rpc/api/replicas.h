@@ -9,6 +9,7 @@
 #define GN_API_FIRST_SYNC_S 10U /* Default time in seconds for which a request waits for the first sync. */
 #define GN_API_FRESH_SYNC_S 2U
 #define GN_API_SPACE_RECEIVING "the node is still receiving the writes that it has missed"
+#define GN_API_SPACE_PARTS "a large sync has delivered only parts of its batches so far"
 
 struct gn_api_replica_state {
     bool is_member;
@@ -20,7 +21,8 @@ struct gn_api_replica_state {
     bool is_removed;   /* A rekey has left this node out, so the replica receives no changes. */
     bool is_starting;  /* The node has just started, and conditions must wait for the writes that it has missed. */
     bool is_receiving; /* The first sync after the start is delivering the writes that the node has missed. */
-    /* The reason why the replica has refused entries, GN_API_SPACE_RECEIVING after `is_starting` has ended, or NULL. */
+    /* The reason why the replica has refused entries, GN_API_SPACE_PARTS, GN_API_SPACE_RECEIVING after `is_starting`
+     * has ended, or NULL. */
     const char *behind;
     uint64_t cursor;             /* A watch that resumes after this cursor reports every later change. */
     uint32_t key_max, value_max; /* The limits of the space in bytes. */

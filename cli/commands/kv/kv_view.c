@@ -7,7 +7,7 @@
 #include "base/os_clock.h"
 #include "cli/commands/kv/kv_bulk.h"
 #include "cli/commands/kv/kv_listing.h"
-#include "rpc/api/whole.h"
+#include "rpc/api/replicas.h"
 #include "rpc/json/json.h"
 
 struct gn_kv_view {

@@ -5,7 +5,7 @@
 #include "node/spaces/sync/first_sync.h"
 #include "node/spaces/sync/outgoing.h"
 #include "node/spaces/write/batch.h"
-#include "rpc/api/whole.h"
+#include "rpc/api/replicas.h"
 #include "tests/support/gn_cmocka.h"
 #include "tests/support/spaces_world.h"
 
