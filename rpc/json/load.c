@@ -88,8 +88,33 @@ static json_t *consume_child(struct json_input *in, json_t *parent)
     return json_object_set_new_nocheck(parent, name, value) == 0 && json_object_size(parent) > fields ? value : NULL;
 }
 
+/* Returns the quote that ends the string which starts at `quote`, or `end` if there is none. */
+static const char *find_closing_quote(const char *quote, const char *end)
+{
+    const char *at = quote + 1;
+    while (at < end && *at != '"')
+        at += *at == '\\' && at + 1 < end ? 2 : 1;
+    return at;
+}
+
+/* Moves the input to the last item of the array whose opening bracket has just been consumed. */
+static void skip_to_last_item(struct json_input *in)
+{
+    size_t depth = 1;
+    for (const char *at = in->at; at < in->end && depth > 0; at += at < in->end) {
+        if (*at == '"')
+            at = find_closing_quote(at, in->end);
+        else if (*at == '[' || *at == '{')
+            depth++;
+        else if (*at == ']' || *at == '}')
+            depth--;
+        else if (*at == ',' && depth == 1)
+            in->at = at + 1;
+    }
+}
+
 /* Returns false if the input is invalid or exceeds the limits of this file. */
-static bool fill_root(struct json_input *in, json_t *root)
+static bool fill_root(struct json_input *in, json_t *root, bool skips_items)
 {
     json_t *parents[LOAD_DEPTH_MAX] = {root};
     bool is_first = true;
@@ -104,19 +129,31 @@ static bool fill_root(struct json_input *in, json_t *root)
         is_first = json_is_array(child) || json_is_object(child);
         if (!child || (is_first && depth == LOAD_DEPTH_MAX))
             return false;
+        if (skips_items && depth == 1 && json_is_array(child))
+            skip_to_last_item(in);
         if (is_first)
             parents[depth++] = child;
     }
     return !consume_char(in, ',') && in->at == in->end;
 }
 
-json_t *gn_json_load(json_error_t *error, struct gn_slice text)
+static json_t *load_document(json_error_t *error, struct gn_slice text, bool skips_items)
 {
     const char *start = text.len ? (const char *)text.data : "";
     struct json_input in = {start, start + text.len};
     json_t *root = consume_char(&in, '{') ? json_object() : NULL;
-    if (root && fill_root(&in, root))
+    if (root && fill_root(&in, root, skips_items))
         return root;
     json_decref(root);
     return json_loadb(start, text.len, JSON_REJECT_DUPLICATES, error);
+}
+
+json_t *gn_json_load(json_error_t *error, struct gn_slice text)
+{
+    return load_document(error, text, false);
+}
+
+json_t *gn_json_load_last_items(struct gn_slice text)
+{
+    return load_document(NULL, text, true);
 }

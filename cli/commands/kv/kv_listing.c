@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/array.h"
-#include "base/buffer.h"
 #include "base/check.h"
 #include "base/minmax.h"
 #include "cli/commands/common/value.h"
@@ -24,7 +23,7 @@
 /* When an attempt reads the changes. */
 enum method {
     CHANGES_AT_THE_END,
-    CHANGES_AFTER_EACH_PAGE, /* A full store purges its deletions so soon that the first page's cursor does not last. */
+    CHANGES_AFTER_EACH_PAGE, /* The node remembers only a limited number of the keys that it has purged meanwhile. */
     NO_CHANGES,              /* This gives no snapshot, but a user must always be able to read the keys. */
 };
 
@@ -172,26 +171,6 @@ static int read_changes(struct reading *r)
 
 /* ---- The pages ---- */
 
-/* Parses a page without the entries before its last one, because the merge parses the whole page. The start of an entry
- * cannot occur inside a string, whose quotes are escaped. */
-static json_t *parse_end_of_page(struct gn_slice body)
-{
-    static const char entry[] = "{\"key\":", head[] = "{\"entries\":[";
-    const uint8_t *start = body.data + body.len;
-    do {
-        start = memrchr(body.data, '{', (size_t)(start - body.data));
-    } while (start && strncmp((const char *)start, entry, strlen(entry)) != 0);
-    if (!start)
-        return gn_json_load(NULL, body);
-
-    struct gn_buffer text = {0};
-    const bool has_text = gn_buffer_append(&text, NULL, head, strlen(head)) &&
-                          gn_buffer_append(&text, NULL, start, (size_t)(body.data + body.len - start));
-    json_t *page = has_text ? gn_json_load(NULL, gn_buffer_slice(&text)) : NULL;
-    gn_buffer_fini(&text, NULL);
-    return page;
-}
-
 static const char *last_key_of(const json_t *page)
 {
     const json_t *entries = json_object_get(page, "entries");
@@ -224,7 +203,7 @@ static int read_pages(struct reading *r)
         int code = request_page(r, &response, &target);
         if (code)
             return code;
-        json_auto_t *page = parse_end_of_page(response.body);
+        json_auto_t *page = gn_json_load_last_items(response.body); /* The merge parses the other entries. */
         if (!page)
             return fail_for_response(r);
         if (has_more(page) && strcmp(last_key_of(page), last_key_of(previous)) <= 0)
