@@ -108,7 +108,8 @@ def the_judge_accepts_only_whole_batches():
     right = [("record", {}), ("record", {"a": ("x", 1), "b": ("x", 2)}), ("transfer", {}), ("transfer", {"a": ("-5", 1), "b": ("1005", 1)}),
              ("move", {"b": ("1000", 1)}), ("overlap", {"a": first, "b": second, "c": second}), ("overlap", {"b": second, "c": second})]
     wrong = [("record", {"a": ("x", 1)}), ("record", {"a": ("x", 1), "b": ("y", 1)}), ("transfer", {"a": ("0", 1), "b": ("1005", 2)}),
-             ("move", {"a": ("1000", 1), "b": ("1000", 2)}), ("overlap", {"a": first}), ("overlap", {"a": first, "b": first, "c": second})]
+             ("move", {"a": ("1000", 1), "b": ("1000", 2)}), ("overlap", {"a": first}), ("overlap", {"a": first, "b": first, "c": second}),
+             ("overlap", {"a": first, "b": ("2 a b", 1)})]
     for kind, view in right + wrong:
         found = list(VIEW_JUDGES[kind][1](view, ["a", "b"]))
         check(bool(found) == ((kind, view) in wrong), f"{kind} {view}: {found}")

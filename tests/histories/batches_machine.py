@@ -39,12 +39,17 @@ async def keep_reading(space: aio.Space, machine: sim.Machine) -> None:
             has_changed.set()
 
     async def read() -> None:
+        existing: set[str] = set()
         while await has_changed.wait():
             has_changed.clear()
             for name in list(changed):
                 del changed[name]
                 with contextlib.suppress(*FAULTS):
-                    judge(machine, SUBJECTS[name], await read_view(space, SUBJECTS[name]))
+                    view = await read_view(space, SUBJECTS[name])
+                    judge(machine, SUBJECTS[name], view)
+                    # One view cannot show that the deletion of a move has arrived alone.
+                    machine.check("totals", bool(view) or name not in existing, f"at {machine.now - machine.begin:.3f} s, {name} has no key left")
+                    existing.update([name] if view else [])
 
     await asyncio.gather(watch(), read())
 

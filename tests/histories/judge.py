@@ -155,10 +155,12 @@ def judge_total(view: View, _: list[str]) -> Iterator[str]:
 
 
 def judge_overlap(view: View, _: list[str]) -> Iterator[str]:
-    """A value is the name of its batch, followed by that batch's keys. Each of those keys must show that batch or a later one."""
+    """A value is the name of its batch, followed by that batch's keys. Each of those keys must show that batch or a later one.
+    Two batches can have the same version, but only one of them can then win the keys that they share."""
     for key, (value, version) in view.items():
         for other in value.split()[1:]:
-            if other not in view or view[other][0] != value and view[other][1] < version:
+            other_value, other_version = view.get(other, ("", 0))
+            if other_value != value and (other_version < version or key in other_value.split()[1:]):
                 yield f"{key} shows the batch '{value}' with the version {version}, but {other} shows {view.get(other, 'nothing')}"
 
 
