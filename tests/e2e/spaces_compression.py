@@ -1,10 +1,30 @@
 """Syncs of spaces are compressed, unless a setting, a seal or a local peer rules that out."""
 import json
+import pathlib
 import random
+import re
+import tempfile
 
 from folders import say
-from libswarm import Swarm, check, extended, main, wait_for
+from libswarm import SANITIZED, Swarm, check, extended, main, run, wait_for
 from spaces import get, join, put
+
+FIRST_SYNC = """
+async def main(node, machine):
+    if machine.number == 0:
+        space, puts = await node.create_space("app"), [ghostnet.Put(key, value) for key, value in VALUES.items()]
+        for at in range(0, len(puts), 200):
+            await space.batch(puts[at:at + 200])
+        machine.shared["ticket"] = await space.ticket("write")
+        return
+    ticket = await machine.shared.wait("ticket")
+    before = (await node.status()).bytes_in
+    space = await node.join_space(ticket)
+    await space.wait_synced(20)
+    for key, value in VALUES.items():
+        machine.check("value", await space.get(key) == value.encode())
+    print("COPIES", ((await node.status()).bytes_in - before) / sum(map(len, VALUES.values())))
+"""
 
 
 def records(count, prefix="record"):
@@ -50,9 +70,20 @@ def copies_of_first_sync(owner, member, values, **options):
 
 
 def a_first_sync_of_records_sends_less_than_half_of_their_bytes():
-    with Swarm() as swarm:
-        copies = copies_of_first_sync(start_limited(swarm), start_limited(swarm), records(300))
-        check(copies < 0.45, f"{copies:.2f} bytes arrived for each byte of value")
+    """The nodes are simulated, because an overloaded machine adds bytes in two ways. A sender that lacks the processor suspends its compression,
+    and a receiver that lacks it causes retransmissions."""
+    if SANITIZED:
+        return "SKIPPED: whole nodes are not built with sanitizers"
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "sync.py").write_text(f"import ghostnet\nVALUES = {records(300)!r}\n{FIRST_SYNC}")
+        pathlib.Path(folder, "sync.ini").write_text("[scenario]\nnodes = 2\nduration = 1m\n[network]\nfidelity = whole\nup = 48Mbit\n"
+                                                    "[workload]\nprogram = sync.py\n")
+        done = run("sim", "run", "sync.ini", "--verbose", timeout=300, cwd=folder)
+    found = re.search(rb"COPIES (\S+)", done.stdout + done.stderr)
+    check(done.returncode == 0 and found, f"{done.stdout[-1500:]} {done.stderr[-1500:]}")
+    copies = float(found[1])
+    check(copies < 0.45, f"{copies:.2f} bytes arrived for each byte of value")
+    return f"{copies:.2f} bytes for each byte of value"
 
 
 @extended
