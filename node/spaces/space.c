@@ -16,6 +16,7 @@
 #include "node/spaces/replica/dates.h"
 #include "node/spaces/replica/hidden.h"
 #include "node/spaces/replica/page.h"
+#include "node/spaces/replica/purged_keys.h"
 #include "node/spaces/replica/recheck.h"
 #include "node/spaces/replica/store.h"
 #include "node/spaces/sync/first_sync.h"
@@ -189,6 +190,7 @@ static enum gn_err open_replica_modules(struct gn_replica *r)
     err = err ? err : gn_author_open(r);
     err = err ? err : gn_dates_open(r);
     err = err ? err : gn_revoked_writers_open(r);
+    err = err ? err : gn_purged_keys_open(r);
     err = err ? err : gn_recheck_open(r);
     err = err ? err : gn_undo_store_open(r);
     return err ? err : gn_purge_open(r);
@@ -292,6 +294,7 @@ void gn_space_free(struct gn_space *sp)
     gn_first_sync_free(sp->first_sync);
     gn_members_free(sp->members);
     gn_purge_close(sp->replica);
+    gn_purged_keys_close(sp->replica);
     gn_replica_free(sp->replica);
     gn_list_remove(&sp->node);
     gn_alloc_free(sp->services.env->alloc, sp);
@@ -358,6 +361,7 @@ void gn_space_tick(struct gn_space *sp, bool clock_was_set, bool batch_was_lost)
     gn_space_wake_if_shared(sp);
     gn_absence_tick(sp->replica, sp->members);
     gn_purge_tick(sp->replica, sp->members, gn_announce_published(sp->announce), gn_os_clock_now());
+    gn_purged_keys_tick(sp->replica);
     check_space(sp);
     revoke_successors(sp);
     gn_revocations_tick(sp->revocations);

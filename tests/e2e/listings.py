@@ -12,10 +12,13 @@ import tempfile
 import threading
 import time
 
+from held_keys import open_stream
+from kv_batches import batch
 from libredis import Client, serve, token_of
 from libswarm import PROGRAM, Swarm, check, extended, main, run, wait_for
 from shared_peer import ghostnet
 from tokens import new_token, request
+from whole_batches import puts
 
 
 def write(space, values, **options):
@@ -35,7 +38,7 @@ def relay(node, before=lambda target: None, after=lambda target, status, page: (
             before(self.path)
             status, headers, body = node.ask("GET", self.path)
             status, page = after(self.path, status, json.loads(body))
-            body = json.dumps(page, separators=(",", ":")).encode()
+            body = json.dumps(page, sort_keys=True).encode()  # A client must not depend on the node's layout.
             self.send_response_only(status)
             for name, value in headers.items():
                 self.send_header(name, len(body) if name.lower() == "content-length" else value)
@@ -64,6 +67,14 @@ def lines_of(folder, *arguments):
     done = run("--data-dir", folder, "kv", *arguments)
     check(done.returncode == 0, f"{arguments}: {done.stderr}")
     return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def cursor_of_watch(node, query=""):
+    """Returns the cursor at which a watch of the space `app` has caught up, or None if the node refuses the watch."""
+    connection, response = open_stream(node, "GET", f"/v1/kv/app/watch?mark=1{query}")
+    with contextlib.closing(connection), response:
+        events = map(json.loads, response if response.status == 200 else [])
+        return next((event["data"]["cursor"] for event in events if event["type"] == "kv.caught_up"), None)
 
 
 def a_page_of_changes_has_the_deletions_and_the_next_cursor():
@@ -134,7 +145,7 @@ def a_listing_restarts_gives_up_or_does_without_changes():
                                              if "changed_after" in target and next(rejections, None) is not None else (status, page))
 
     def purging_soon(target, status, page):
-        """A cursor survives only one page, as in a full store."""
+        """A cursor survives only one page."""
         requests.append(target)
         is_too_old = "changed_after" in target and not any("changed_after" in earlier for earlier in requests[-3:-1])
         return rejecting(is_too_old)(target, status, page)
@@ -154,6 +165,79 @@ def a_listing_restarts_gives_up_or_does_without_changes():
                 done = run("--data-dir", folder, "kv", "export", "app")
             outcome = done.returncode, len(done.stdout.splitlines())
             check(outcome == (1, 1100) and words in done.stderr if words else outcome == (0, 1100), f"{outcome}: {done.stderr}")
+
+
+def start_full_node(swarm, limit="4MiB", padding=""):
+    """Returns the node, its space `app`, and the sorted keys of that space."""
+    settings = pathlib.Path(swarm.dir, "small.ini")
+    settings.write_text(f"[storage]\nspaces-max = {limit}\n")
+    node, = swarm.start(1, ["--config", str(settings)])
+    space, keys = ghostnet.Client(node.dir).create_space("app", sealed=True), []
+    while batch(node, "app", puts(added := [f"{len(keys) + number:05}{padding}" for number in range(200)], "v" * 300))[0] == 200:
+        keys += added
+    return node, space, keys
+
+
+def a_listing_reports_the_deletions_that_a_full_store_has_purged():
+    with Swarm() as swarm:
+        (node, space, keys), requests = start_full_node(swarm), []
+
+        def purge(count):
+            """Returns a cursor from before the deletions."""
+            cursor = cursor_of_watch(node)
+            for _ in range(count):
+                space.delete(keys.pop(0))
+            wait_for("the purge", lambda: cursor_of_watch(node, f"&after={cursor}") is None, 60)
+            return cursor
+
+        def before(target):
+            requests.append(target)
+            if len(requests) == 2:
+                purge(20)  # The first page has these keys.
+                space.delete(keys.pop())
+
+        before_listings = purge(1)
+        cursor, expected = cursor_of_watch(node), keys[:20] + keys[-1:]
+        with relay(node, before) as folder:
+            check([line["key"] for line in lines_of(folder, "export", "app")] == keys, "the export is not the last state")
+        check(sum("changed_after" in target for target in requests) == 1, f"the first attempt has failed: {requests}")
+        changes, page = [], {"more": True, "cursor": cursor}
+        while page["more"]:
+            page = node.json("GET", f"/v1/kv/app?limit=3&changed_after={page['cursor']}")
+            changes += [entry["key"] for entry in page["entries"] if entry["deleted"]]
+        check(changes == expected, f"the pages of changes have {changes}")
+        status, _, body = node.ask("GET", f"/v1/kv/app?changed_after={before_listings}")
+        check(status == 400 and "too old" in json.loads(body)["detail"], f"a deletion that was purged without a reader gives {status}")
+
+
+@extended
+def the_node_remembers_only_the_latest_purged_keys():
+    with Swarm() as swarm:
+        node, _, keys = start_full_node(swarm, "36MiB", "x" * 180)
+        cursors, deleted = [], keys[:17500]  # The names and their records exceed 4 MiB.
+        for at in range(0, len(deleted), 250):
+            cursors.append(node.json("GET", "/v1/kv/app?limit=1")["cursor"])
+            check(batch(node, "app", [{"key": key, "delete": True} for key in deleted[at:at + 250]])[0] == 200, "a deletion has failed")
+        last = node.json("GET", "/v1/kv/app?limit=1")["cursor"]
+        wait_for("the purge", lambda: cursor_of_watch(node, f"&after={last - 1}") is None, 60)
+        check(node.ask("GET", f"/v1/kv/app?changed_after={cursors[0]}")[0] == 400, "the node claims to know all deletions")
+        page = node.json("GET", f"/v1/kv/app?changed_after={cursors[-1]}")
+        check([entry["key"] for entry in page["entries"]] == deleted[-250:], "the node lacks the last deletions")
+
+
+@extended
+def a_purge_does_not_overtake_a_watch():
+    with Swarm() as swarm:
+        node, space, keys = start_full_node(swarm)
+        with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "watch", "--space", "app", "--json", "--after", str(cursor_of_watch(node))],
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as watch:
+            try:
+                for key in keys[:100]:
+                    space.delete(key)
+                    line = watch.stdout.readline()
+                    check(key.encode() in line, f"the watch has printed {line or watch.stderr.read()} for {key}")
+            finally:
+                watch.kill()
 
 
 @extended
@@ -225,5 +309,6 @@ def a_large_export_uses_a_file_or_memory():
 
 if __name__ == "__main__":
     main(a_page_of_changes_has_the_deletions_and_the_next_cursor, the_commands_merge_the_writes_between_their_pages,
-         a_listing_restarts_gives_up_or_does_without_changes, keys_that_expire_together_leave_a_listing_together,
+         a_listing_restarts_gives_up_or_does_without_changes, a_listing_reports_the_deletions_that_a_full_store_has_purged,
+         the_node_remembers_only_the_latest_purged_keys, a_purge_does_not_overtake_a_watch, keys_that_expire_together_leave_a_listing_together,
          no_key_expires_in_the_middle_of_an_mget, the_command_of_a_watch_never_gets_parts_of_batches, a_large_export_uses_a_file_or_memory)

@@ -10,9 +10,11 @@
 #include "node/spaces/conflicts/purge.h"
 #include "node/spaces/conflicts/undo_store.h"
 #include "node/spaces/history/history.h"
+#include "node/spaces/replica/purged_keys.h"
 #include "node/spaces/write/author.h"
 #include "overlay/spaces/hidden.h"
 #include "storage/spaces/lmdb_aux.h"
+#include "storage/spaces/lmdb_tables.h"
 
 #define EXPIRY_CHECK GN_SECONDS(60)
 #define EXPIRY_CHECK_FULL GN_SECONDS(1)
@@ -202,6 +204,9 @@ static enum gn_err examine_row(struct gn_spaces_expiry *x, struct removal *step,
         return GN_OK;
     }
     step->removed++;
+    struct gn_replica *listed = r ? r : replica_numbered(x->store, x->passed.space & ~GN_SPACE_REMOVALS);
+    if (listed && !gn_kv_is_hidden(e.key))
+        gn_purged_keys_add(listed, row);
     gn_space_groups_init(&groups, db, x->passed.space, &(struct gn_id){{0}});
     enum gn_err err = gn_space_groups_release(&groups, row->group, &row->hash);
     err = err ? err : gn_space_groups_close(&groups);

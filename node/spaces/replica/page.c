@@ -6,6 +6,7 @@
 #include "base/minmax.h"
 #include "base/os_clock.h"
 #include "base/utf8.h"
+#include "node/spaces/replica/purged_keys.h"
 #include "storage/spaces/lmdb_names.h"
 
 #define VALUES_MAX GN_KV_LARGE_STORED_MAX
@@ -256,9 +257,7 @@ static enum gn_err read_changes(struct listing *l, uint64_t after)
         (void)gn_spaces_store_commit(store); /* After a failure, the earlier state is readable again. */
     l->wall = gn_os_clock_wall();
     l->cursor = after;
-    enum gn_err err = gn_replica_check_cursor(l->replica, after);
-    if (!err)
-        err = gn_replica_events(l->replica, after, visit_change, l);
+    const enum gn_err err = gn_purged_keys_events(l->replica, after, visit_change, l);
     if (!l->more)
         l->cursor = gn_spaces_store_cursor(store);
     return err ? err : l->err;
@@ -310,6 +309,7 @@ void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replic
     copy_name(&l->prefix, req->prefix);
     copy_name(&l->after, req->after);
     l->start = l->after;
+    gn_purged_keys_note_reader(replica);
     if (req->lists_changes)
         list_changes(p, l, req->changed_after);
     else

@@ -20,7 +20,7 @@ struct gn_pages {
 void gn_page_init(struct gn_pages *p, const struct gn_spaces_env *env);
 /* Finishes `call`, now or later, with a struct gn_api_kv_entries of at most req->limit keys. With `has_values`, the
  * result is a struct gn_api_kv_page with at most 1 MiB of values. A page of changes can be empty although more
- * follow, and fails with the errors of gn_replica_check_cursor. */
+ * follow, and fails with the errors of gn_purged_keys_events. */
 void gn_page_list(struct gn_pages *p, struct gn_api_call *call, struct gn_replica *replica,
                   const struct gn_api_kv_list_request *req, bool has_values);
 /* Fails the waiting listings of `replica`, or all listings if that is NULL. */

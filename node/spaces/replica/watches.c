@@ -389,6 +389,11 @@ static void catch_up(struct watch *w, uint64_t last, struct gn_list *waiting)
     }
 }
 
+uint64_t gn_watches_delivered(const struct gn_watches *all)
+{
+    return gn_list_is_empty(&all->watches) ? UINT64_MAX : all->delivered;
+}
+
 bool gn_watches_are_idle(const struct gn_watches *all)
 {
     return gn_list_is_empty(&all->watches) && !all->buckets;

@@ -38,6 +38,9 @@ void gn_watches_free(struct gn_watches *all); /* `all` may be NULL. All watches 
 void gn_watches_add(struct gn_watches *all, struct gn_api_call *call, const struct gn_api_kv_watch_request *req);
 /* Reports the committed changes of the replica. No write batch may be open in the store. */
 void gn_watches_report(struct gn_watches *all);
+/* Returns the last change that the current watches have received, or UINT64_MAX if there is no watch. A slow watch does
+ * not hold this number back. */
+uint64_t gn_watches_delivered(const struct gn_watches *all);
 /* Returns true if gn_watches_report has no work until a watch is added. */
 bool gn_watches_are_idle(const struct gn_watches *all);
 /* Reports a change of the node's own keys. */

@@ -73,7 +73,7 @@ void gn_announce_adopt_watches(struct gn_announce_space *sp);
 /* Reports a change in the node's own space to its watches. See gn_spaces_tell_own. */
 void gn_announce_own(struct gn_announce *a, const struct gn_api_kv_change *change);
 
-/* Returns the last change that this node has put into the DHT, or UINT64_MAX if it does not publish the space. */
+/* Returns the last change that has reached both the DHT and the watches, or UINT64_MAX if neither needs the changes. */
 uint64_t gn_announce_published(const struct gn_announce_space *sp);
 
 #endif
