@@ -54,22 +54,22 @@ json_t *gn_web_arrivals_describe(const char *name, const struct gn_web_root *roo
                      (json_int_t)root->size, "files", (json_int_t)root->files, "done", (json_int_t)root->files_done);
 }
 
-json_t *gn_web_arrivals_json(const struct gn_web_arrivals *all, const char *visitor,
-                             const struct gn_web_selection *unfinished, size_t *complete)
+void gn_web_arrivals_list_incomplete(json_t *list, const struct gn_web_selection *s)
 {
-    json_t *list = json_array();
-    for (size_t i = 0; unfinished && i < unfinished->roots_len && json_array_size(list) < GN_WEB_ARRIVALS_LISTED_MAX;
-         i++) {
-        const struct gn_web_root *root = &unfinished->roots[i];
+    for (size_t i = 0; i < s->roots_len && json_array_size(list) < GN_WEB_ARRIVALS_LISTED_MAX; i++) {
+        const struct gn_web_root *root = &s->roots[i];
         if (root->folder && root->files_done > 0)
             (void)json_array_append_new(list, gn_web_arrivals_describe(root->folder->name, root));
     }
+}
+
+size_t gn_web_arrivals_list(const struct gn_web_arrivals *all, json_t *list, const char *visitor)
+{
     const size_t incomplete = json_array_size(list);
     GN_LIST_FOR (n, &all->list) {
         const struct arrival *a = GN_CONTAINER_OF(n, struct arrival, node);
         if (json_array_size(list) < GN_WEB_ARRIVALS_LISTED_MAX && strcmp(a->visitor, visitor) == 0)
             (void)json_array_append_new(list, gn_web_arrivals_describe(a->name, &a->root));
     }
-    *complete = json_array_size(list) - incomplete;
-    return list;
+    return json_array_size(list) - incomplete;
 }

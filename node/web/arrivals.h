@@ -22,9 +22,9 @@ void gn_web_arrivals_add(struct gn_web_arrivals *all, const char *visitor, const
                          const struct gn_web_root *root);
 /* Returns a new object that describes a root for the page, or NULL if memory runs out. */
 json_t *gn_web_arrivals_describe(const char *name, const struct gn_web_root *root);
-/* Returns a new array with the incomplete folders of `unfinished`, which may be NULL, and then with the visitor's
- * newest arrivals, whose number it stores in `*complete`. Returns NULL if memory runs out. */
-json_t *gn_web_arrivals_json(const struct gn_web_arrivals *all, const char *visitor,
-                             const struct gn_web_selection *unfinished, size_t *complete);
+/* Appends the incomplete folders of `s` to the array `list`. Both functions stop at GN_WEB_ARRIVALS_LISTED_MAX. */
+void gn_web_arrivals_list_incomplete(json_t *list, const struct gn_web_selection *s);
+/* Appends the visitor's newest arrivals to the array `list`, and returns their number. */
+size_t gn_web_arrivals_list(const struct gn_web_arrivals *all, json_t *list, const char *visitor);
 
 #endif

@@ -23,6 +23,7 @@
 #define FREE_FOLDERS 1000U
 /* The user may be typing an answer when a visitor withdraws the question. That answer must not accept the next list. */
 #define QUESTION_PAUSE GN_SECONDS(3)
+#define CONTINUABLE_MAX 16U /* A list is compared with this many batches, each of which costs a pass over the list. */
 
 /* A request that writes a slice. It outlives its exchange while the file is being committed. */
 struct gn_web_upload {
@@ -89,6 +90,15 @@ static void discard_part(const struct gn_web_inbox *in, struct gn_web_batch *b, 
     file->has_part = false;
 }
 
+/* Returns true if the batch was given up, and has finished files that a later list can continue. */
+static bool is_remembered(const struct gn_web_batch *b)
+{
+    for (size_t i = 0; b->state > GN_WEB_BATCH_DONE && i < b->selection.roots_len; i++)
+        if (b->selection.roots[i].files_done > 0)
+            return true;
+    return false;
+}
+
 static void release_if_ended(const struct gn_web_inbox *in, struct gn_web_batch *b)
 {
     if (b->state < GN_WEB_BATCH_CANCELLED)
@@ -96,8 +106,44 @@ static void release_if_ended(const struct gn_web_inbox *in, struct gn_web_batch 
     for (size_t i = 0; i < b->selection.len; i++)
         if (b->selection.files[i].has_part)
             discard_part(in, b, &b->selection.files[i]);
-    if (b->uploads == 0 && b->state != GN_WEB_BATCH_CANCELLED)
+    if (b->uploads == 0 && b->state != GN_WEB_BATCH_CANCELLED && !is_remembered(b))
         gn_web_selection_fini(&b->selection);
+}
+
+static void forget_batch(const struct gn_web_inbox *in, struct gn_web_batch *b)
+{
+    for (size_t i = 0; i < b->selection.roots_len; i++)
+        b->selection.roots[i].files_done = 0;
+    release_if_ended(in, b);
+}
+
+/* Frees the lists that have been continued. Forgets the oldest batches if the rest has more files than one list. */
+static void trim_remembered(const struct gn_web_inbox *in)
+{
+    size_t files = 0;
+    for (size_t i = in->len; i-- > 0;) {
+        struct gn_web_batch *b = in->batches[i];
+        files += is_remembered(b) ? b->selection.len : 0U;
+        if (b->state > GN_WEB_BATCH_DONE && (!is_remembered(b) || files > GN_WEB_SELECTION_FILES_MAX))
+            forget_batch(in, b);
+    }
+}
+
+/* The batches whose files a visitor's next list can continue, newest first. */
+struct continuable {
+    const struct gn_web_batch *items[CONTINUABLE_MAX];
+    size_t len;
+};
+
+static struct continuable find_continuable(const struct gn_web_inbox *in, const char *visitor)
+{
+    struct continuable found = {.len = 0};
+    for (size_t i = in->len; i-- > 0 && found.len < CONTINUABLE_MAX;) {
+        const struct gn_web_batch *b = in->batches[i];
+        if (strcmp(b->visitor, visitor) == 0 && (b->state < GN_WEB_BATCH_DONE || is_remembered(b)))
+            found.items[found.len++] = b;
+    }
+    return found;
 }
 
 /* Removes the unfinished files among the first `len` files of `b` from the shortfall. */
@@ -284,7 +330,7 @@ static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX
         const struct gn_web_batch *b = in->batches[i];
         promised += b->state == GN_WEB_BATCH_ACCEPTED ? outstanding_size(&b->selection) : 0U;
         folders += b->state == GN_WEB_BATCH_ACCEPTED ? outstanding_folders(&b->selection) : 0U;
-        held += b->selection.len;
+        held += b->uploads == 0 && is_remembered(b) ? 0U : b->selection.len; /* See trim_remembered. */
     }
     promised += size_of_folders(folders);
     const uint64_t for_folders = size_of_folders(folders + outstanding_folders(s)) - size_of_folders(folders);
@@ -292,6 +338,10 @@ static unsigned check_limits(const struct gn_web_inbox *in, char why[MESSAGE_MAX
     const uint64_t allowed = in->size_max > promised ? in->size_max - promised : 0U;
     gn_units_show_size(size, needed);
     gn_units_show_size(limit, allowed);
+    if (needed > allowed && strcmp(size, limit) == 0) { /* The rounding has hidden the difference. */
+        (void)snprintf(size, sizeof size, "%" PRIu64 " bytes", needed);
+        (void)snprintf(limit, sizeof limit, "%" PRIu64 " bytes", allowed);
+    }
     (void)snprintf(why, MESSAGE_MAX, "The upload is %s, but the link accepts only %s%s.%s", size, limit,
                    promised ? " more" : "",
                    for_folders > 0 ? " Each folder after the first 1,000 counts as 4 KiB." : "");
@@ -332,12 +382,16 @@ static void add_batch(struct gn_web_inbox *in, const struct gn_web_request *r, s
     const char *problem = "The other computer is out of memory.";
     struct gn_web_batch *b = calloc(1, sizeof *b), *earlier = find_unfinished(in, r->visitor);
     enum gn_err err = b ? gn_web_selection_decode(&b->selection, &problem, list) : GN_E_NO_MEMORY;
-    if (!err && earlier)
-        b->stored = gn_web_selection_continue(&b->selection, &earlier->selection);
     if (!err && earlier && (err = stop_batch(in, earlier, GN_WEB_BATCH_ABANDONED)) != GN_OK)
         problem = "Too many files of earlier uploads are missing.";
+    const struct continuable continuable = find_continuable(in, r->visitor);
+    for (size_t i = 0; !err && i < continuable.len; i++)
+        b->stored += gn_web_selection_continue(&b->selection, &continuable.items[i]->selection);
     (void)snprintf(why, sizeof why, "%s", problem);
     const unsigned status = err == GN_E_MALFORMED ? 400 : err ? 413 : check_limits(in, why, b);
+    if (!status)
+        gn_web_selection_take_over(&b->selection);
+    trim_remembered(in);
     if (status) {
         if (b)
             gn_web_selection_fini(&b->selection);
@@ -399,22 +453,31 @@ static void collect_list(struct gn_web_inbox *in, const struct gn_web_request *r
         gn_exchange_abort(r->x);
 }
 
-/* Lists the files of which the unfinished batch `b`, which may be NULL, has any bytes. */
-static void respond_stored_files(struct gn_exchange *x, const struct gn_web_batch *b)
+/* Appends the files of which `b` has any bytes to a JSON array. Returns false if memory has run out. */
+static bool append_stored_files(struct gn_buffer *json, const struct gn_web_batch *b)
 {
     char item[MESSAGE_MAX];
-    struct gn_buffer json = {.len = 0};
-    bool is_complete = gn_buffer_append(&json, gn_alloc_default(), "[", 1);
-    for (size_t i = 0; is_complete && b && i < b->selection.len; i++) {
+    for (size_t i = 0; i < b->selection.len; i++) {
         const struct gn_web_file *file = &b->selection.files[i];
-        if (file->stored == 0)
+        if (file->stored == 0 || (file->is_done && !gn_web_selection_has_finished(&b->selection, file)))
             continue;
         (void)snprintf(item, sizeof item,
                        "%s{\"url\":\"batches/%zu/%zu\",\"line\":\"%016" PRIx64 "\",\"stored\":%" PRIu64
                        ",\"checksum\":\"%016" PRIx64 "\"}",
-                       json.len > 1U ? "," : "", b->number, i, file->line, file->stored, file->checksum);
-        is_complete = gn_buffer_append(&json, gn_alloc_default(), item, strlen(item));
+                       json->len > 1U ? "," : "", b->number, i, file->line, file->stored, file->checksum);
+        if (!gn_buffer_append(json, gn_alloc_default(), item, strlen(item)))
+            return false;
     }
+    return true;
+}
+
+static void respond_stored_files(const struct gn_web_inbox *in, struct gn_exchange *x, const char *visitor)
+{
+    const struct continuable continuable = find_continuable(in, visitor);
+    struct gn_buffer json = {.len = 0};
+    bool is_complete = gn_buffer_append(&json, gn_alloc_default(), "[", 1);
+    for (size_t i = 0; is_complete && i < continuable.len; i++)
+        is_complete = append_stored_files(&json, continuable.items[i]);
     if (is_complete && gn_buffer_append(&json, gn_alloc_default(), "]\n", 2))
         respond_json(x, 200, gn_buffer_slice(&json));
     else
@@ -436,7 +499,7 @@ static void outdate_file(struct gn_exchange *x, struct gn_web_batch *b, uint64_t
 static void respond_arrivals(const struct gn_web_inbox *in, const struct gn_web_request *r)
 {
     const struct gn_web_batch *b = find_unfinished(in, r->visitor);
-    size_t total = 0, listed = 0;
+    size_t total = 0;
     for (size_t i = 0; i < in->len; i++)
         total += strcmp(in->batches[i]->visitor, r->visitor) == 0 ? in->batches[i]->arrivals : 0U;
     const bool is_awaited = b && b->state != GN_WEB_BATCH_CANCELLED;
@@ -445,8 +508,11 @@ static void respond_arrivals(const struct gn_web_inbox *in, const struct gn_web_
                    : NULL;
     /* With --many, all clients without a cookie count as one visitor, so they must not see that visitor's names. */
     const bool has_cookie = r->visitor[0] != '\0';
-    json_t *roots =
-        has_cookie ? gn_web_arrivals_json(&in->arrivals, r->visitor, b ? &b->selection : NULL, &listed) : json_array();
+    const struct continuable continuable = find_continuable(in, r->visitor);
+    json_t *roots = json_array();
+    for (size_t i = 0; has_cookie && i < continuable.len; i++)
+        gn_web_arrivals_list_incomplete(roots, &continuable.items[i]->selection);
+    const size_t listed = has_cookie ? gn_web_arrivals_list(&in->arrivals, roots, r->visitor) : 0U;
     respond_object(
         r->x, json_pack("{s:o,s:I,s:o?}", "roots", roots, "omitted", (json_int_t)(total - listed), "awaited", awaited));
 }
@@ -777,7 +843,7 @@ void gn_web_inbox_respond(struct gn_web_inbox *in, const struct gn_web_request *
     else if (is_valid && match.params_len == 0 && r->x->request.method == GN_HTTP_DELETE)
         cancel_batch(in, r);
     else if (is_valid && match.params_len == 0)
-        respond_stored_files(r->x, find_unfinished(in, r->visitor));
+        respond_stored_files(in, r->x, r->visitor);
     else if (!b || !gn_hash_equal(b->visitor, r->visitor, sizeof b->visitor))
         gn_web_respond_ended(r->x, 404);
     else if (match.params_len == 1)
@@ -809,7 +875,7 @@ void gn_web_inbox_fini(struct gn_web_inbox *in)
     gn_web_arrivals_fini(&in->arrivals);
     for (size_t i = 0; i < in->len; i++) {
         in->batches[i]->state = GN_WEB_BATCH_ABANDONED;
-        release_if_ended(in, in->batches[i]);
+        forget_batch(in, in->batches[i]);
         free(in->batches[i]);
     }
     gn_web_shortfall_fini(&in->shortfall);

@@ -1,7 +1,8 @@
 /* node/web/inbox.h - the batches of files that browsers have announced, and the requests that upload them.
  *
  * A visitor has at most one unfinished batch. Announcing the same list again resumes that batch, and announcing another
- * list abandons it, but keeps its unchanged files. The page compares the checksums of all stored bytes first.
+ * list abandons it. The inbox remembers the finished files of such a batch until a later list continues them, so that
+ * they are not stored twice. The page compares the checksums of all stored bytes first.
  * docs/protocol/codes.md, "Browsers", describes the requests.
  */
 #ifndef GN_NODE_WEB_INBOX_H
@@ -19,7 +20,7 @@
 enum gn_web_batch_state {
     GN_WEB_BATCH_WAITING, /* The user has not answered the question yet. At most one batch is waiting. */
     GN_WEB_BATCH_ACCEPTED,
-    GN_WEB_BATCH_CANCELLED, /* No file is expected any more, but the visitor's next list keeps the finished files. */
+    GN_WEB_BATCH_CANCELLED, /* No file is expected any more, and the visitor has announced no other list. */
     GN_WEB_BATCH_DONE,
     GN_WEB_BATCH_DECLINED,
     GN_WEB_BATCH_ABANDONED,
@@ -31,7 +32,7 @@ struct gn_web_batch {
     struct gn_id digest; /* The hash of the list, or zeros after a file has become outdated. */
     char visitor[GN_WEB_TOKEN_LEN + 1U];
     char address[GN_ADDR_TEXT_MAX];
-    struct gn_web_selection selection; /* Is emptied when the batch has ended and no request uses it. */
+    struct gn_web_selection selection; /* Is emptied when no request and no later list can use it. */
     size_t files_done, uploads;
     size_t arrivals; /* The number of roots that this batch has completed. */
     uint64_t stored; /* The bytes in finished files and in part files. */

@@ -151,6 +151,11 @@ static struct gn_id version_key(const struct gn_web_file *file)
     return key;
 }
 
+bool gn_web_selection_has_finished(const struct gn_web_selection *s, const struct gn_web_file *file)
+{
+    return file->is_done && s->roots[file->root].files_done > 0;
+}
+
 /* Marks each file that `earlier` has stored, and records in `origins` which earlier root each root continues. */
 static void match_stored_files(struct gn_web_selection *s, uint32_t *origins, const struct gn_web_selection *earlier)
 {
@@ -161,13 +166,13 @@ static void match_stored_files(struct gn_web_selection *s, uint32_t *origins, co
         const struct gn_id key = version_key(file);
         const uint32_t index = (uint32_t)(file - earlier->files);
         /* Without a time, a change could go unnoticed by a script that compares no checksums. */
-        if (file->is_done && !file->is_outdated && file->modified_ms > 0)
+        if (gn_web_selection_has_finished(earlier, file) && !file->is_outdated && file->modified_ms > 0)
             err = gn_map_set(&stored, &key, &index);
     }
     for (struct gn_web_file *file = s->files; !err && file < s->files + s->len; file++) {
         const struct gn_id key = version_key(file);
         const uint32_t *origin = gn_map_get(&stored, &key);
-        if (!origin)
+        if (!origin || s->roots[file->root].origin)
             continue;
         origins[file->root] = earlier->files[*origin].root;
         file->checksum = earlier->files[*origin].checksum;
@@ -187,22 +192,37 @@ uint64_t gn_web_selection_continue(struct gn_web_selection *s, const struct gn_w
         return 0;
     match_stored_files(s, origins, earlier);
     for (size_t i = 0; i < s->roots_len; i++) {
-        struct gn_web_root *root = &s->roots[i];
-        const struct gn_web_root *origin = &earlier->roots[origins[i]];
+        struct gn_web_root *root = &s->roots[i], *origin = &earlier->roots[origins[i]];
+        if (root->origin || root->files_done == 0)
+            continue;
         /* A root that already has its final name gets no further files. */
-        if (root->files_done != origin->files_done || (!origin->folder && root->files_done != root->files))
+        if (root->files_done != origin->files_done || (!origin->folder && root->files_done != root->files)) {
             root->files_done = 0;
-        root->folder = root->files_done > 0 ? origin->folder : NULL;
-        root->counted_folders = root->files_done > 0 ? origin->counted_folders : 0U;
+            continue;
+        }
+        root->origin = origin;
+        root->folder = origin->folder;
+        root->counted_folders = origin->counted_folders;
     }
     for (struct gn_web_file *file = s->files; file < s->files + s->len; file++) {
-        file->is_done = file->is_done && s->roots[file->root].files_done > 0;
-        file->stored = file->is_done ? file->size : 0U;
+        file->is_done = gn_web_selection_has_finished(s, file);
         file->checksum = file->is_done ? file->checksum : 0U;
-        bytes += file->stored;
+        bytes += file->is_done ? file->size - file->stored : 0U;
+        file->stored = file->is_done ? file->size : 0U;
     }
     free(origins);
     return bytes;
+}
+
+void gn_web_selection_take_over(struct gn_web_selection *s)
+{
+    for (struct gn_web_root *root = s->roots; root < s->roots + s->roots_len; root++) {
+        if (!root->origin)
+            continue;
+        root->origin->files_done = 0;
+        root->origin->folder = NULL;
+        root->origin = NULL;
+    }
 }
 
 void gn_web_selection_fini(struct gn_web_selection *s)

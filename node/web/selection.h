@@ -42,6 +42,7 @@ struct gn_web_root {
     uint32_t counted_folders; /* The number of folders that the owner has already counted for this root. */
     uint32_t files_done;
     struct gn_web_incomplete_folder *folder; /* NULL unless the folder exists under its temporary name. */
+    struct gn_web_root *origin; /* The earlier root that this root continues, until gn_web_selection_take_over. */
 };
 
 struct gn_web_selection {
@@ -60,9 +61,13 @@ uint64_t gn_web_selection_checksum(uint64_t checksum, struct gn_slice bytes);
  * GN_E_LIMIT or GN_E_NO_MEMORY, and then points `*why` at a sentence for the visitor. */
 GN_MUST_CHECK enum gn_err gn_web_selection_decode(struct gn_web_selection *out, const char **why, struct gn_slice text);
 /* Marks the files of `s` as done that `earlier` has stored with the same path, size and time and that are not outdated,
- * and returns their total size. A folder is continued only if `s` has all of its stored files. Without enough memory,
- * no file is marked. */
+ * and returns their total size. A folder is continued only if `s` has all of its stored files. A root that continues
+ * another selection stays unchanged. Without enough memory, no file is marked. */
 uint64_t gn_web_selection_continue(struct gn_web_selection *s, const struct gn_web_selection *earlier);
+/* Removes the continued roots from the earlier selections, which must still exist. */
+void gn_web_selection_take_over(struct gn_web_selection *s);
+/* Returns true if the file is done, and no later selection has taken its root over. */
+bool gn_web_selection_has_finished(const struct gn_web_selection *s, const struct gn_web_file *file);
 /* Frees the lists, and zeroes `s`. */
 void gn_web_selection_fini(struct gn_web_selection *s);
 

@@ -357,6 +357,28 @@ def a_visitor_can_neither_see_nor_cancel_the_uploads_of_others():
         interrupt(alice, process, 0, "received in 4 files")
 
 
+def other_uploads_do_not_make_the_receiver_forget_a_cancelled_one():
+    with computer({}) as alice:
+        process, url = alice.host("receive", "--web", "--yes", "-o", "in", "--max-size", "1kB", *LOOPBACK)
+        visitor, first, second = Visitor(url).enter(), [("a", 1), ("trip/b", 1), ("trip/c", 1)], [("d", 1), ("e", 1)]
+        for files in first, second:
+            batch = visitor.announce(files)["batch"]
+            for number in range(len(files) - 1):
+                visitor.put(batch, number, b"1")
+            visitor.ask("DELETE", "batches")
+        visitor.announce([*first, ("large", 2000)], expect=413)
+        visitor.upload([("note", b"1")])
+        stored = json.loads(visitor.ask("GET", "batches").body)
+        check(len(stored) == 3, f"the page cannot compare its files: {stored}")
+        visitor.ask("DELETE", stored[0]["url"])  # The file d has changed.
+        visitor.upload([(path, b"2") for path, _ in first + second])
+        expected = {"a": b"1", "trip/b": b"1", "trip/c": b"2", "d": b"1", "d (2)": b"2", "e": b"2", "note": b"1"}
+        check(read_tree(alice.home / "in") == expected, read_tree(alice.home / "in"))
+        visitor.upload([("trip/b", b"3")])  # The finished folder is not continued a second time.
+        check(read_tree(alice.home / "in") == {**expected, "trip (2)/b": b"3"}, read_tree(alice.home / "in"))
+        interrupt(alice, process, 0, "received in 8 files")
+
+
 def an_upload_resumes_and_cannot_exceed_its_size():
     data = random.randbytes(300000)
     with computer() as alice:
@@ -679,6 +701,7 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
      plain_http_on_an_encrypted_link_is_redirected_and_gets_no_file,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,
+     other_uploads_do_not_make_the_receiver_forget_a_cancelled_one,
      folders_and_stalled_uploads_cannot_exceed_the_size, a_visitor_can_neither_see_nor_cancel_the_uploads_of_others,
      nothing_is_stored_before_the_user_agrees, an_upload_cannot_fill_the_disk, a_gateway_serves_only_allowed_peers_and_ticket_holders,
      a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_download)

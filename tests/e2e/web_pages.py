@@ -119,10 +119,13 @@ def a_cancelled_upload_stops_and_can_be_continued(alice, page):
     page.expect("The upload was cancelled")
     check(page.rows() == [["Trip (incomplete)/", "2 of 3 files"]] and not alice.leftovers(), f"{page.rows()} {alice.leftovers()}")
     page.check_layout("cancelled")
-    page.call("limitUpload", -1)
+    page.upload({"note": b"note"}, -1)
+    page.expect("Sent 1 file")
+    check(["Trip (incomplete)/", "2 of 3 files"] in page.rows(), f"the page has forgotten the cancelled upload: {page.rows()}")
     page.choose_again(TRIP)
     page.expect("Sent 3 files", 60)
-    check(page.rows() == [["Trip/", "3 files, 30.0 MiB"]] and read_tree(alice.home / "in") == TRIP, f"{page.rows()}")
+    check(page.rows() == [["Trip/", "3 files, 30.0 MiB"], ["note", "4 B"]], f"{page.rows()}")
+    check(read_tree(alice.home / "in") == {**TRIP, "note": b"note"}, list(read_tree(alice.home / "in")))
     interrupt(alice, process, 0, "the visitor has cancelled an upload")
 
 
@@ -171,7 +174,9 @@ def cancelling_withdraws_the_question(alice, page):
 @in_browser
 def a_renamed_upload_is_shown_under_its_new_name(alice, page):
     write_tree(alice.home, {"in/photo.jpg": b"mine"})
-    receive(alice, page)
+    receive(alice, page, "--max-size", "10MiB")
+    page.upload({"large": bytes(10 * MIB + 1)})
+    page.expect("The upload is 10485761 bytes, but the link accepts only 10485760 bytes.")
     page.upload({"photo.jpg": b"1", ".profile": b"2", "&lt;b>": b"3"})
     page.expect("Sent 3 files")
     stored = set(read_tree(alice.home / "in")) - {"photo.jpg"}
@@ -203,7 +208,7 @@ def the_page_says_what_has_arrived_after_the_receiver_has_stopped(alice, page):
     interrupt(alice, process, 130, "'Trip/video.mp4' did not arrive")
     page.expect("This link has ended", 60)
     page.expect("2 of 3 files arrived. Missing: Trip/video.mp4.", 60)
-    check("Keep this page open" not in page.visible_text(), page.visible_text())
+    check("Keep this page open" not in page.visible_text() and "keeps trying" not in page.visible_text(), page.visible_text())
     page.check_layout("stopped")
     page.click("#cancel")
     page.expect("The upload has stopped")

@@ -29,9 +29,11 @@ function formatSize(bytes) {
   return `${unit > 0 ? bytes.toFixed(1) : bytes} ${units[unit]}`;
 }
 
-// `kind` is "failed", "sending" or absent. A transfer can finish after the link has expired, so "sending" hides that notice.
+// `kind` is "failed", "sending", "retrying" or absent. A transfer can finish after the link has expired, so "sending" hides
+// that notice. The notice in turn hides the promise to keep trying.
 function showStatus(text, kind) {
   if (element("status").textContent !== text) element("status").textContent = text;
+  element("retrying").hidden = kind !== "retrying";
   element("status").classList.toggle("failed", kind === "failed");
   document.body.classList.toggle("sending", kind === "sending");
 }
@@ -128,7 +130,7 @@ async function persist(method, url, body) {
     if (response) return response;
     const hasEnded = document.body.classList.contains("ended");
     if (hasEnded && delay === RETRY_MAX_MS) throw new Error(describeProgress());
-    showStatus(`${obstacle || "The other computer is not responding."} ${describeProgress()}${hasEnded ? "" : " This page keeps trying."}`);
+    showStatus(`${obstacle || "The other computer is not responding."} ${describeProgress()}`, "retrying");
     await sleep(delay);
   }
 }
