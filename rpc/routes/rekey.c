@@ -48,6 +48,7 @@ static json_t *write_accepts_removed(const void *object)
 
 GN_JSON_TABLE(gn_rpc_rekey_member_json, struct gn_api_rekey_member, NULL, GN_FIELD(id),
               GN_FIELD_COMPUTED("name", GN_TYPE_STRING, GN_NULLABLE, .write = write_rekey_name),
+              GN_RPC_TEXT_FIELD("host", host), GN_FIELD_AS("left_out", is_left_out),
               GN_FIELD(state, .choices = GN_API_REKEY_STATES), GN_FIELD(role, .choices = GN_API_REKEY_ROLES),
               GN_FIELD(first_seen, GN_NULL_IF_ZERO), GN_FIELD(last_seen, GN_NULL_IF_ZERO), GN_FIELD(needs_upgrade),
               GN_FIELD_COMPUTED("accepts_removed", GN_TYPE_BOOL, .write = write_accepts_removed),

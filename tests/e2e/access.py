@@ -114,6 +114,27 @@ def named_and_invited_members_get_the_key_and_a_copied_ticket_does_not():
 
 
 @extended
+def the_plan_names_a_lost_majority_and_doctor_the_members_that_were_left_out():
+    with Swarm() as swarm:
+        owner, lost, first, second = swarm.start(4)
+        space = output(owner.cli("kv", "space", "new"))
+        ticket = output(owner.cli("kv", "space", "invite", space, "--write"))
+        for node in lost, first, second:
+            output(node.cli("kv", "space", "join", ticket))
+        wait_for("the voters", lambda: owner.cli("kv", "space", "voters", space, "self", first.id, second.id).returncode == 0, 30)
+        warning = b"locks out 2 of the 3 voters"
+        plan = owner.cli("access", "remove", lost.id, "--dry-run")
+        check(plan.stdout.count(b"loses access") == 2 and warning in plan.stderr, plan)
+        check(warning in on_terminal(owner, b"n\n", "access", "remove", lost.id).stderr, "the question hides the lost majority")
+        check(warning in owner.cli("kv", "space", "rekey", space, "--without", lost.id, "--dry-run").stderr, "the plan of a rekey")
+        done = owner.cli("access", "remove", lost.id, "--yes", "--force", "--with", first.id)
+        check(done.returncode == 0 and b"voters" not in done.stderr, done)
+        check(f"have no key: {second.id[:8]}\n".encode() in owner.cli("doctor").stdout + b"\n", "doctor does not name the member")
+        output(owner.cli("kv", "space", "forget", space, second.id))
+        check(b"have no key" not in owner.cli("doctor").stdout, "doctor names a forgotten member")
+
+
+@extended
 def leaving_out_an_unreachable_member_needs_no_consent():
     with Swarm() as swarm:
         owner, lost, stopped = swarm.start(3)
@@ -388,4 +409,5 @@ main(a_member_refuses_the_network_key_of_a_device_that_the_owner_has_removed,
      one_command_ends_every_permission_and_survives_a_crash, remaining_access_is_named_and_sets_the_exit_code,
      named_and_invited_members_get_the_key_and_a_copied_ticket_does_not, a_removal_finds_a_device_that_got_the_key_from_another_member,
      a_running_transfer_ends_and_the_device_cannot_rotate_the_key, a_restored_node_repeats_a_removal_before_it_serves_data,
-     leaving_out_an_unreachable_member_needs_no_consent)
+     the_plan_names_a_lost_majority_and_doctor_the_members_that_were_left_out,
+         leaving_out_an_unreachable_member_needs_no_consent)

@@ -134,16 +134,27 @@ static size_t count_devices(const json_t *steps, const char *state)
     return count;
 }
 
-static int ask_to_remove(const struct gn_cli *cli, const json_t *plan)
+static void warn_about_lost_majorities(struct gn_cli *cli, const json_t *steps)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++) {
+        const json_t *step = json_array_get(steps, i);
+        if (strcmp(gn_cli_text(step, "kind"), "space") == 0)
+            gn_cli_rekey_warn_lost_majority(cli, json_object_get(step, "members"), gn_cli_text(step, "id"));
+    }
+}
+
+static int ask_to_remove(struct gn_cli *cli, const json_t *plan)
 {
     const size_t left_out = count_devices(json_object_get(plan, "steps"), "unconfirmed");
-    if (!gn_prompt_is_skipped(cli, GN_PROMPT_USAGE_ERROR))
+    if (!gn_prompt_is_skipped(cli, GN_PROMPT_USAGE_ERROR)) {
         print_report(cli->json || !isatty(STDOUT_FILENO) ? stderr : stdout, plan, "Plan for");
+        warn_about_lost_majorities(cli, json_object_get(plan, "steps"));
+    }
     if (left_out == 0)
         return gn_prompt_confirm(cli, GN_PROMPT_USAGE_ERROR, "nothing was changed", "Remove the device?");
     return gn_prompt_confirm(cli, GN_PROMPT_USAGE_ERROR,
                              "nothing was changed. To keep members, pass --with PEER or --joined-before TIME",
-                             "Remove the device, and also lock out the %zu member%s marked 'gets no key'?", left_out,
+                             "Remove the device, and also lock out the %zu member%s marked 'loses access'?", left_out,
                              gn_cli_plural((double)left_out));
 }
 
@@ -222,6 +233,7 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
                         "run 'rekey --with'",
                         json_string_value(json_array_get(keep, i)));
     warn_about_pending_members(steps);
+    warn_about_lost_majorities(cli, steps);
     if (json_array_size(steps) == 0)
         gn_cli_say(cli,
                    "If the device has joined through a member that is offline, see 'ghostnet help access remove'.");

@@ -18,6 +18,8 @@ void gn_cli_rekey_print_members(FILE *out, const json_t *members, bool is_plan);
 /* Prints to stderr why each unconfirmed member got no key, and the command that includes it. `group` is "kv space" or
  * "folder". */
 void gn_cli_rekey_warn_left_out(const json_t *members, const char *group, const char *space);
+/* Warns if no majority of the voters of the space `id` keeps its access. `members` is from a plan or a result. */
+void gn_cli_rekey_warn_lost_majority(struct gn_cli *cli, const json_t *members, const char *id);
 /* Returns the rekey state without the forgotten members, or NULL if the request fails. The caller releases it. */
 json_t *gn_cli_rekey_state(struct gn_cli *cli, const char *collection, const char *id);
 /* Works like gn_cli_rekey_state, but stores the state in *report, and returns an exit code. */
