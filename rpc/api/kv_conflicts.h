@@ -19,6 +19,7 @@ struct gn_api_kv_conflict {
     struct gn_slice value; /* The losing value. */
     bool deleted;          /* The losing write was a deletion. */
     bool local;            /* This node made the losing write. */
+    bool is_same_value;    /* The key now has the losing value, or is absent as the losing deletion has intended. */
     uint64_t version;
     struct gn_id writer;
     uint64_t author;          /* See struct gn_api_kv_value. */

@@ -3,11 +3,11 @@
 import { ofSpaceConflicts } from "./conflicts.js";
 import { sentence } from "./dom.js";
 import { titleOf } from "./exchanges.js";
-import { folderName, folderState, folderUrl } from "./folders.js";
+import { folderName, folderState, folderTarget, folderUrl } from "./folders.js";
 import { count, short } from "./format.js";
 import { healthChecks, whyNotReady } from "./health.js";
 import { ofRekeys } from "./rekey.js";
-import { ofDownMembers } from "./spaces.js";
+import { ofReplicas } from "./spaces.js";
 import { state } from "./state.js";
 import { takeoverNotice } from "./takeover.js";
 
@@ -18,7 +18,8 @@ function ofFolders() {
     const item = (words) => ({ status: "warn", subject: folderName(folder), words, href: folderUrl(folder) });
     const isStuck = ["held", "blocked", "missing"].includes(folder.state);
     return [takeoverNotice(folder) && item(takeoverNotice(folder)), isStuck && item(sentence(folder.detail ?? folderState(folder)[1])),
-      folder.conflicts > 0 && item(`${count(folder.conflicts, "file was", "files were")} changed on two devices. Choose the version to keep.`),
+      folder.conflicts > 0 && { ...item(`${count(folder.conflicts, "file was", "files were")} changed on two devices. Choose the version to keep.`),
+        href: `${folderUrl(folder)}&show=conflicts` },
       folder.damaged > 0 && item(`${count(folder.damaged, "file is", "files are")} damaged on this disk.`)];
   });
 }
@@ -41,10 +42,10 @@ const ofReadiness = () => [whyNotReady() && { status: "warn", subject: "Not read
 const ofExchanges = () => state.codes.filter((e) => e.state === "asking" || e.restart).map((e) => ({ status: "warn", subject: titleOf(e),
   words: e.question ?? "Restart the node to join the new network.", href: e.action === "pair" ? "#/devices" : "#/send" }));
 
-const ofPendingMembers = () => ofRekeys((state.folders ?? []).map((f) => ({ path: `/v1/folders/${f.id}`, subject: folderName(f), href: folderUrl(f) })));
+const ofKeys = () => ofRekeys((state.folders ?? []).map(folderTarget));
 
 // Each source returns a list of {status, subject, words, href}, or a promise of such a list. False elements are ignored.
-const SOURCES = [ofReadiness, ofHealth, ofExchanges, ofFolders, ofPendingMembers, ofSpaceConflicts, ofDownMembers, ofFiles];
+const SOURCES = [ofReadiness, ofHealth, ofExchanges, ofFolders, ofKeys, ofSpaceConflicts, ofReplicas, ofFiles];
 
 // Returns the current problems. A source that fails, for example because the token may not read its route, adds none.
 export async function collectProblems() {

@@ -113,6 +113,7 @@ export class Browser {
     this.element.hidden = false;
     this.enter(prefix);
     this.element.scrollIntoView({ block: "nearest" });
+    this.lastListed = state.files?.some((file) => file.root === folder.root) && folder;
   }
 
   // Opens the folder that the URL names, if it is among `files`.
@@ -129,9 +130,12 @@ export class Browser {
     this.table.show([]);
   }
 
-  // Reloads the entries when a transfer of the folder has ended, because more of them may be on this node now.
+  // Closes a folder that the node no longer has. Reloads the entries when a transfer of the folder has ended, because more of
+  // them may be on this node now.
   async refresh() {
-    const folder = this.folder;
+    const folder = this.folder, isListed = state.files?.some((file) => file.root === folder?.root);
+    if (folder && folder === this.lastListed && !isListed) return this.close();
+    if (isListed) this.lastListed = folder; // A folder that the user only browses may never be listed.
     const ended = [...state.transfers.values()].filter((t) => t.root === folder?.root && t.state === "done").map((t) => t.id).join();
     if (!folder || ended === this.ended) return;
     this.ended = ended;

@@ -1,8 +1,9 @@
 // changes.js - the list of recent changes in a space. It starts with the newest existing keys and then follows live changes.
 
 import { h, keyed, text } from "./dom.js";
-import { count, short, versionTime } from "./format.js";
+import { count, versionTime } from "./format.js";
 import { KEYS_MAX, visitKeys } from "./listing.js";
+import { authorOf } from "./names.js";
 
 const SHOWN = 100, BEFORE = 20;
 
@@ -26,14 +27,20 @@ export class Changes {
   }
 
   setWriters(writers) {
-    for (const { id, name } of writers) this.writers.set(id, name || short(id));
+    for (const { id, name } of writers) this.writers.set(id, name);
+    this.show();
+  }
+
+  // A live change names only its ticket, so a listing of the keys provides the member.
+  setAuthors(entries) {
+    for (const { version, key, node, host } of entries) Object.assign(this.items.get(`${version} ${key}`) ?? {}, { node, host });
     this.show();
   }
 
   add(change) {
     const name = `${change.version} ${change.key}`;
-    // Unlike a live change, an entry of the listing has no value.
-    if (!this.items.has(name) || "value" in change) this.items.set(name, { name, ...change });
+    // Only a live change has a value, and only an entry of the listing has a member.
+    this.items.set(name, { ...this.items.get(name), name, ...change });
     this.items = new Map(newestOf([...this.items.values()], SHOWN).map((c) => [c.name, c]));
     this.show();
   }
@@ -41,6 +48,6 @@ export class Changes {
   show() {
     keyed(this.list, [...this.items.values()], (c) => `${c.name} ${"value" in c}`, (c) => h("li", {}, h("time", {}, versionTime(c.version)), h("code", { title: c.writer }),
       h("span", {}, c.deleted ? `deleted ${c.key}` : "value" in c ? `${c.key} = ${c.value ?? `${c.size} bytes`}` : `${c.key} set`)),
-    (li, c) => text(li.children[1], this.writers.get(c.writer) ?? c.writer_name ?? short(c.writer)));
+    (li, c) => text(li.children[1], authorOf(c, this.writers.get(c.writer) ?? c.writer_name)));
   }
 }

@@ -2,14 +2,14 @@
 
 import * as api from "./api.js";
 import { h, act, attribute, confirm, sentence, text, toast } from "./dom.js";
-import { bytes, count, short, until, versionTime } from "./format.js";
+import { bytes, count, until, versionTime } from "./format.js";
 import { textOf, valueOf } from "./keys.js";
 import { findKey } from "./listing.js";
-import { spaceLabel, spaceUrl } from "./names.js";
+import { authorOf, spaceLabel, spaceUrl } from "./names.js";
 import { repeat } from "./state.js";
 import { Table } from "./table.js";
 
-const KEYS_SHOWN = 100, TEXT_SHOWN = 2000;
+const KEYS_SHOWN = 100, TEXT_SHOWN = 2000, RECOUNT_MS = 10000;
 
 function describeValue(entry) {
   const value = valueOf(entry), words = textOf(value);
@@ -18,7 +18,7 @@ function describeValue(entry) {
 }
 
 function describe(title, write, writer) {
-  const facts = [writer, write.host && `on ${write.host}`, versionTime(write.version), write.expires > 0 && `expires ${until(write.expires)}`];
+  const facts = [writer, versionTime(write.version), write.expires > 0 && `expires ${until(write.expires)}`];
   return h("div", {}, h("b", { class: "phone-title" }, title), write.deleted ? h("i", {}, "deletion") : describeValue(write), h("span", { class: "label" }, facts.filter(Boolean).join(", ")));
 }
 
@@ -31,33 +31,34 @@ function restorationOf({ key, deleted, value_base64, expires, winner }) {
 const explainRefusal = (error) => Promise.reject(error.code === "CONFLICT" ? new Error(`${error.message}. Compare the values again`) : error);
 
 // Creates the table of a space's conflicts, which is hidden while there are none.
-export function conflicts(space) {
+export function conflicts(space, selection) {
   const path = `/v1/spaces/${space.id}/conflicts`, names = new Map([[space.id, "owner"]]);
   let winners = new Map(), turns = 0; // `winners` maps each key to its current entry, unless the key is deleted.
   function button(words, conflict, question, action) {
     const element = h("button", { type: "button", class: "quiet", "aria-label": `${words}: ${conflict.key}` }, words);
     element.addEventListener("click", act(element, async () => {
-      if (!confirm(question)) return;
+      if (question && !confirm(question)) return;
       await action(conflict).finally(loadCount);
     }));
     return element;
   }
   const dismiss = (c) => api.ask("DELETE", `${path}/${api.part(c.key)}?version=${c.version}`);
   async function restore(c) {
-    const isAlreadyDeleted = c.deleted && !c.winner;
-    if (!isAlreadyDeleted) await api.ask("POST", `/v1/kv/${space.id}`, { operations: [restorationOf(c)] }).catch(explainRefusal);
+    await api.ask("POST", `/v1/kv/${space.id}`, { operations: [restorationOf(c)] }).catch(explainRefusal);
     await dismiss(c);
     toast(`Restored the losing write of “${c.key}”.`);
   }
-  const writerOf = (write) => (write.local ? "this node" : names.get(write.writer) || short(write.writer)), winnerStamp = (c) => c.winner?.version;
+  const writerOf = (write) => authorOf(write, names.get(write.writer));
+  const stamp = (c) => [c.winner?.version, c.winner && writerOf(c.winner), writerOf(c)].join();
   const table = new Table("Conflicts", [
     { name: "Key", kind: "wrap", sort: (c) => c.key, cell: (c) => c.key },
-    { name: "Current value", kind: "half wrap", stamp: winnerStamp,
+    { name: "Current value", kind: "half wrap", stamp,
       cell: (c) => (c.winner ? describe("Current value", c.winner, writerOf(c.winner)) : h("i", {}, "The key is deleted.")) },
-    { name: "Losing write", kind: "half wrap", sort: (c) => -c.version, cell: (c) => describe("Losing write", c, writerOf(c)) },
-    { name: "", stamp: winnerStamp, cell: (c) => h("span", { class: "actions" },
-      space.role !== "reader" && button("Restore", c, `Replace the current value of “${c.key}” with this write?`, restore),
-      button("Dismiss", c, `Discard this losing write of “${c.key}”?`, dismiss)) },
+    { name: "Losing write", kind: "half wrap", sort: (c) => -c.version, stamp,
+      cell: (c) => h("div", {}, describe("Losing write", c, writerOf(c)), c.same_value && h("b", {}, "The key has this value, so there is nothing to decide.")) },
+    { name: "", stamp, cell: (c) => h("span", { class: "actions" },
+      space.role !== "reader" && !c.same_value && button("Restore", c, `Replace the current value of “${c.key}” with this write?`, restore),
+      button("Dismiss", c, !c.same_value && `Discard this losing write of “${c.key}”?`, dismiss)) },
   ], (c) => `${c.version} ${c.writer} ${c.key}`, "cards");
   const more = h("p", { class: "empty", hidden: true }, "More conflicts will appear when these have been resolved.");
   const summary = h("summary", {});
@@ -79,15 +80,28 @@ export function conflicts(space) {
     const counted = (await api.get("/v1/replicas")).replicas.find((r) => r.id === space.id)?.conflicts ?? 0;
     text(summary, `Conflicts (${counted.toLocaleString("en")})`);
     attribute(element, "hidden", counted === 0);
+    if (selection.reveal("conflicts", element)) element.open = true;
     if (element.open) await load();
   }
   loadCount().catch(() => {});
   return { element, stop: repeat(loadCount, 5000) };
 }
 
+const decisions = new Map(); // Maps the id of a space to {at, listed, open}, because a listing includes the values.
+
+// Counts the conflicts of a replica that need a decision. Those beyond the first page are all counted.
+async function countOpen({ id, conflicts: listed }) {
+  const last = decisions.get(id);
+  if (last?.listed === listed && Date.now() - last.at < RECOUNT_MS) return last.open;
+  const page = await api.get(`/v1/spaces/${id}/conflicts?limit=${KEYS_SHOWN}`), open = listed - page.conflicts.filter((c) => c.same_value).length;
+  decisions.set(id, { at: Date.now(), listed, open });
+  return open;
+}
+
 // Returns the problems for the first page.
 export async function ofSpaceConflicts() {
-  return (await api.get("/v1/replicas")).replicas.map((space) => space.conflicts > 0 && {
-    status: "warn", subject: spaceLabel(space), href: spaceUrl(space),
-    words: `${count(space.conflicts, "write")} lost against a concurrent write. Choose the value to keep.` });
+  const replicas = (await api.get("/v1/replicas")).replicas.filter((space) => space.conflicts > 0);
+  const counts = await Promise.all(replicas.map((space) => countOpen(space).catch(() => space.conflicts)));
+  return replicas.map((space, i) => counts[i] > 0 && { status: "warn", subject: spaceLabel(space), href: `${spaceUrl(space)}&show=conflicts`,
+    words: `${count(counts[i], "write")} lost against a concurrent write. Choose the value to keep.` });
 }

@@ -4,10 +4,13 @@ import { otherAccess } from "./access.js";
 import * as api from "./api.js";
 import { h, act, actionButton, attribute, confirm, field, sentence, text, toast } from "./dom.js";
 import { codeInput, exchangeList, reachOptions, startExchange } from "./exchanges.js";
+import { folderTarget } from "./folders.js";
 import { ago, short } from "./format.js";
+import { lockoutList } from "./lockouts.js";
 import { isReplaced, namedPeers, renameButton, swarmLabel } from "./names.js";
 import { offerList, showShareDialog } from "./offers.js";
 import { baseName } from "./picker.js";
+import { spaceTarget } from "./rekey.js";
 import { describe, planRemoval } from "./removal.js";
 import { rotationSection } from "./rotation.js";
 import { state, watch, poll, since, loadAccess, loadFolders, loadPeers, loadReplicas } from "./state.js";
@@ -114,10 +117,14 @@ export default {
     const refusal = h("p", { class: "empty" });
     const rotation = rotationSection(), access = otherAccess(), offers = offerList();
     access.element.append(rotation.element);
+    const lockouts = lockoutList(async () => {
+      await Promise.allSettled([loadFolders(), loadReplicas()]);
+      return [...(state.folders ?? []).map(folderTarget), ...state.replicas.map(spaceTarget)];
+    });
     const pairings = exchangeList("Pairings", (exchange) => exchange.action === "pair");
-    main.append(h("h1", {}, "Devices"), pairings.element, offers.element, h("section", { "aria-label": "Known devices" }, table.element, none, refusal),
+    main.append(h("h1", {}, "Devices"), pairings.element, offers.element, lockouts.element, h("section", { "aria-label": "Known devices" }, table.element, none, refusal),
       h("div", { class: "halves" }, pairForm(true), pairForm(false)), access.element);
-    const stops = [pollDevices(), poll(loadReplicas, 5000), pairings.stop, offers.stop, watch("peers folders node names access accessRefusal replicas", () => {
+    const stops = [pollDevices(), lockouts.stop, pairings.stop, offers.stop, watch("peers folders node names access accessRefusal replicas", () => {
       const devices = listDevices();
       table.show(devices);
       rotation.show(devices);

@@ -1,4 +1,4 @@
-// diff.js - compares two texts line by line.
+// diff.js - compares two texts line by line, and applies an edit without changing the endings of the lines.
 
 const CELLS_MAX = 4e6; // A larger changed region is split before it is aligned.
 const CONTEXT = 2;
@@ -32,6 +32,30 @@ function align(a, b) {
   return result;
 }
 
+// Works like align, and skips the common first and last lines cheaply.
+function alignAll(a, b) {
+  const shorter = Math.min(a.length, b.length);
+  let head = 0, tail = 0;
+  while (head < shorter && a[head] === b[head]) head++;
+  while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
+  return [...marked(" ", a.slice(0, head)), ...align(a.slice(head, a.length - tail), b.slice(head, b.length - tail)), ...marked(" ", a.slice(a.length - tail))];
+}
+
+// Returns `edited`, in which a browser has ended every line with LF, with the line endings of `original`.
+// A changed line keeps the ending of the line that it replaces, and an added line gets that of the line before it.
+export function restoreLineEndings(original, edited) {
+  const endings = original.match(/\r\n?|\n/g) ?? [], lines = [];
+  let next = 0, replaced = [], ending = endings[0] ?? "\n";
+  for (const { sign, line } of alignAll(original.split(/\r\n?|\n/), edited.split("\n"))) {
+    if (sign === " ") replaced = [];
+    if (sign !== "+") replaced.push(endings[next++]);
+    if (sign === "-") continue;
+    ending = replaced.shift() ?? ending;
+    lines.push(line, ending);
+  }
+  return lines.slice(0, -1).join("");
+}
+
 function shortenRuns(rows) {
   let run = 0;
   return rows.flatMap((row, i) => {
@@ -44,11 +68,7 @@ function shortenRuns(rows) {
 // Returns {sign, line} for the changed lines and their context. The sign is "-" for a line of only the first text, "+" for a
 // line of only the second, " " for a common line, and "…" for omitted lines. Line endings are ignored.
 export function diff(first, second) {
-  const [a, b] = [first, second].map((text) => text.replace(/\r?\n$/, "").split(/\r?\n/)), shorter = Math.min(a.length, b.length);
-  let head = 0, tail = 0;
-  while (head < shorter && a[head] === b[head]) head++;
-  while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
-  const all = [...marked(" ", a.slice(0, head)), ...align(a.slice(head, a.length - tail), b.slice(head, b.length - tail)), ...marked(" ", a.slice(a.length - tail))];
+  const all = alignAll(...[first, second].map((text) => text.replace(/\r?\n$/, "").split(/\r?\n/)));
   const shown = all.map((_, i) => all.slice(Math.max(0, i - CONTEXT), i + CONTEXT + 1).some(({ sign }) => sign !== " "));
   return shortenRuns(all.flatMap((row, i) => (shown[i] ? row : shown[i - 1] ? { sign: "…", line: "" } : [])));
 }

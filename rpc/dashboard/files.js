@@ -1,7 +1,7 @@
 // files.js - the Files page, which uploads, fetches, downloads and lists files.
 
 import * as api from "./api.js";
-import { h, text, attribute, keyed, act, copyButton, field, toast, sentence, confirm } from "./dom.js";
+import { h, text, attribute, keyed, act, actionButton, copyButton, field, toast, sentence, confirm } from "./dom.js";
 import { Browser, list, mediaOf, view } from "./browse.js";
 import { confirmPatterns, endEarlierLinks } from "./exclusions.js";
 import { bytes, count, short } from "./format.js";
@@ -22,6 +22,24 @@ const EXPOSED = "An unrestricted share has some of the same content, so the hold
 const exposureOf = (shared) => (!shared.exposed ? "" : shared.restricted ? ` ${EXPOSED}` : " A restricted share has the same file, and everyone who has the new link can now download it.");
 let uploads = []; // Uploads continue when the user switches pages.
 let redraw = () => {}, browser;
+const SKIPPED_SHOWN = 100;
+const notices = new Map(); // Maps the root of a new share to {root, title, warning, skipped}, until the user dismisses the notice or ends the share.
+
+// Keeps the warnings about a new share on the page. `skipped` has the node's sentences about the omitted entries.
+function addNotice(shared, name, skipped = []) {
+  const warning = exposureOf(shared) + (shared.unreadable ? ` The share is incomplete, because ${count(shared.unreadable, "path")} could not be read or shared.` : "")
+    + (shared.warning ? ` ${sentence(shared.warning)}` : "");
+  const title = skipped.length > 0 || shared.omitted > 0 ? `Not included in ${name}` : `Warning about ${name}`;
+  if (warning || skipped.length > 0) notices.set(shared.root, { root: shared.root, title, warning: warning.trim(), skipped });
+  else notices.delete(shared.root);
+}
+
+function noticeCard({ root, title, warning, skipped }) {
+  const dismiss = actionButton("Dismiss", () => notices.delete(root) && redraw());
+  return h("li", { "data-state": "asking" }, h("h2", { class: "long" }, title), warning && h("p", {}, warning),
+    skipped.length > 0 && h("ul", { class: "remarks" }, skipped.slice(0, SKIPPED_SHOWN).map((words) => h("li", {}, words)),
+      skipped.length > SKIPPED_SHOWN && h("li", {}, `and ${count(skipped.length - SKIPPED_SHOWN, "more entry", "more entries")}`)), h("p", {}, dismiss));
+}
 
 async function share(files, to) {
   for (const file of files) {
@@ -36,7 +54,8 @@ async function share(files, to) {
       }, to);
       const twin = before.find((f) => f.root === shared.root && f.name !== file.name);
       const merged = twin ? ` ${twin.name} has the same content, so the list has one row for both.` : "";
-      toast(`Shared ${file.name}${to.length ? ` with ${to.join(", ")}` : ""}.${merged}${exposureOf(shared)}`, shared.exposed);
+      toast(`Shared ${file.name}${to.length ? ` with ${to.join(", ")}` : ""}.${merged}`);
+      addNotice(shared, file.name);
     } catch (error) {
       toast(`${file.name}: ${sentence(error.message)}`, true);
     }
@@ -81,10 +100,8 @@ async function sharePaths(paths, to, { symlinks, all }, since, exclude) {
   for (const path of paths) {
     const skipped = [];
     const shared = await api.askWithProgress("/v1/files", (p) => p.stage === "skip" && skipped.push(p.name), null, { path, symlinks, all, ...(since && { since }), ...(exclude.length > 0 && { exclude }), ...(to.length > 0 && { to }) });
-    const warning = exposureOf(shared) + (shared.unreadable ? ` The share is incomplete, because ${count(shared.unreadable, "path")} could not be read or shared.` : "")
-      + (shared.warning ? ` ${sentence(shared.warning)}` : "")
-      + (skipped.length ? ` Not included: ${sentence(skipped.slice(0, 3).join("; "))}${skipped.length > 3 ? " More entries were skipped." : ""}` : "");
-    toast(`Shared ${baseName(path)}. Copy its link from the list.${warning}`, warning !== "");
+    addNotice(shared, baseName(path), skipped);
+    toast(`Shared ${baseName(path)}. Copy its link from the list.`);
     await loadFiles();
     const omitsFiles = shared.kind === "folder" && (exclude.length > 0 || shared.omitted > 0);
     if (omitsFiles) await endEarlierLinks(shared);
@@ -303,6 +320,7 @@ export default {
     const none = h("p", { class: "empty", hidden: true }, "Nothing is shared yet.");
     const transfers = transferList(ENDED_SHOWN), peers = peersField(), selection = new Selection();
     selection.bind("to", peers.input); // Otherwise a reload would make the next upload available to everyone.
+    const noticeList = h("ul", { class: "exchanges", "aria-label": "Notices about new shares", "aria-live": "polite" });
     browser = new Browser(selection);
     loadFiles().then(() => browser.reopen(state.files)).catch((error) => toast(sentence(error.message), true));
     redraw = () => {
@@ -311,9 +329,11 @@ export default {
       none.hidden = state.files === null || files.length > 0;
       attribute(table.element, "hidden", files.length === 0);
       table.show(withDistinctions(files));
+      keyed(noticeList, [...notices.values()].filter(({ root }) => files.some((file) => file.root === root)), (notice) => notice, noticeCard);
+      noticeList.hidden = noticeList.childElementCount === 0;
       browser.refresh();
     };
-    main.append(h("div", { class: "title" }, h("h1", {}, "Files"), shareButton(peers)), h("div", { class: "halves" }, dropZone(peers), fetchForm()), browser.element, transfers.element,
+    main.append(h("div", { class: "title" }, h("h1", {}, "Files"), shareButton(peers)), noticeList, h("div", { class: "halves" }, dropZone(peers), fetchForm()), browser.element, transfers.element,
       h("section", { "aria-labelledby": "list" }, h("h2", { id: "list" }, "Shared and downloaded"), table.element, none, care()));
     const end = watch("files transfers uploads live", redraw);
     const stops = [repeat(loadFiles, 10000), poll(loadUploads, 2000)]; // No event reports the bytes sent to peers, so poll.

@@ -49,7 +49,7 @@ function conflictCard(folder, conflict, open, onResolved) {
 }
 
 // Creates the list of conflicts. The result's `update` function receives the folder's current status.
-export function conflictList(onResolved) {
+export function conflictList(selection, onResolved) {
   let loaded = null;
   const list = h("ul", { class: "exchanges conflicts" }), heading = h("h2"), element = h("div", { hidden: true }, heading, list);
   async function update(folder) {
@@ -60,6 +60,7 @@ export function conflictList(onResolved) {
     const { conflicts } = await api.get(`/v1/folders/${folder.id}/conflicts`);
     text(heading, count(folder.conflicts, "conflict"));
     keyed(list, conflicts, (c) => c.path, (c) => conflictCard(folder, c, conflicts.indexOf(c) < OPEN_MAX, onResolved));
+    selection.reveal("conflicts", element);
   }
   return { element, update: (folder) => update(folder).catch(() => { loaded = null; }) };
 }

@@ -5,6 +5,7 @@ import { addFolderButton, joinFolderButton } from "./add_folder.js";
 import { h, text, attribute, act, actionButton, field, sentence, showDialog, toast, confirm } from "./dom.js";
 import { conflictList } from "./folder_conflicts.js";
 import { ago, bytes, count, date } from "./format.js";
+import { lockoutList } from "./lockouts.js";
 import { peerName, withNames } from "./names.js";
 import { offerList, showShareDialog } from "./offers.js";
 import { baseName } from "./picker.js";
@@ -21,10 +22,13 @@ const STATES = {
   held: ["warn", "Deletions are held"], blocked: ["warn", "Some paths cannot be synced"], missing: ["warn", "The directory is missing"],
 };
 const ROLES = { owner: "Owner", writer: "Read and write", reader: "Read only" };
+// A folder that this node has joined has at least an owner, even if this node has not met any member.
+const hasNoMembers = (folder) => folder.members.length === 0 && folder.role === "owner";
 export const folderState = (folder) => (folder.blocked_by ? ["warn", "A member is not in sync"]
-  : folder.state === "alone" && folder.members.length === 0 ? ["ok", "No other member yet"] : STATES[folder.state] ?? ["ok", folder.state]);
+  : folder.state === "alone" && hasNoMembers(folder) ? ["ok", "No other member yet"] : STATES[folder.state] ?? ["ok", folder.state]);
 export const folderUrl = (folder) => `#/folders?id=${folder.id}`;
 export const folderName = (folder) => baseName(folder.path);
+export const folderTarget = (folder) => ({ kind: "folder", path: `/v1/folders/${folder.id}`, subject: folderName(folder), href: folderUrl(folder) });
 
 // Creates the form for a folder's settings. A field follows the node until the user edits it, and only edited fields are saved.
 function settingsForm(id, refresh) {
@@ -109,11 +113,12 @@ function controls(id, current, refresh, onReplaced) {
 }
 
 // Creates the details of one folder. The result's `update` function shows a newer status. `onReplaced` receives the new folder after a takeover.
-function details(folder, refresh, onReplaced) {
+function details(folder, selection, refresh, onReplaced) {
+  const isUninformed = (f) => f.state === "paused" || (f.state === "alone" && !hasNoMembers(f));
   const facts = [
     ["Directory", (f) => f.path],
     ["Permission", (f) => ROLES[f.role]],
-    ["Waiting", (f) => (f.pending ? `${count(f.pending, "path")}, ${bytes(f.pending_bytes)} to download` : "nothing")],
+    ["Waiting", (f) => (f.pending ? `${count(f.pending, "path")}, ${bytes(f.pending_bytes)} to download` : isUninformed(f) ? "unknown" : "nothing")],
     ["Trash", (f) => `${count(f.trash_files, "version")}, ${bytes(f.trash_bytes)}`],
     ["Check for damage", ({ check }) => (check.state === "none" ? "not run since the start"
       : `${check.state}, ${count(check.files, "file")} read, ${check.damaged} damaged, ${check.unreadable} unreadable`)],
@@ -131,13 +136,13 @@ function details(folder, refresh, onReplaced) {
   ], (m) => m.id);
   const detail = h("p", { role: "status" }), more = h("p", { class: "note" });
   const problemList = h("div", {}, h("h2", {}, "Paths that need attention"), problems.element, more);
-  const alone = h("p", { class: "empty" }, "No other members yet.");
-  const buttons = controls(folder.id, () => folder, refresh, onReplaced), conflicts = conflictList(refresh), settings = settingsForm(folder.id, refresh);
+  const alone = h("p", { class: "empty" }), lockouts = lockoutList(() => [folderTarget(folder)]);
+  const buttons = controls(folder.id, () => folder, refresh, onReplaced), conflicts = conflictList(selection, refresh), settings = settingsForm(folder.id, refresh);
   const element = h("section", { class: "space", "aria-label": "The folder" }, h("div", { class: "title" }, h("div", {}, h("h2", { class: "long" }, folderName(folder)), detail),
     h("p", { class: "buttons" }, actionButton("Share with a device", () => showShareDialog({ folder: folder.id })), ticketButton("folder", folder, () => folderName(folder)))),
-    conflicts.element, problemList, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element))),
+    lockouts.element, conflicts.element, problemList, h("dl", { class: "facts" }, facts.map((fact) => h("div", {}, h("dt", {}, fact.name), fact.element))),
     h("div", { class: "buttons" }, buttons.map((b) => b.button)),
-    h("div", {}, h("h2", {}, "Members"), members.element, alone), rekeySection(`/v1/folders/${folder.id}`),
+    h("div", {}, h("h2", {}, "Members"), members.element, alone), rekeySection(folderTarget(folder)),
     h("details", {}, h("summary", {}, "Return to an earlier state"), restoreForm(folder, refresh)),
     h("details", {}, h("summary", {}, "Settings"), settings.element));
   function update(newer) {
@@ -154,8 +159,9 @@ function details(folder, refresh, onReplaced) {
     members.show(folder.members);
     attribute(members.element, "hidden", folder.members.length === 0);
     alone.hidden = folder.members.length > 0;
+    text(alone, hasNoMembers(folder) && folder.state !== "paused" ? "No other members yet." : "This node is in contact with no member.");
   }
-  return { key: folder.id + folder.role, element, update };
+  return { key: folder.id + folder.role, element, update, stop: lockouts.stop };
 }
 
 export default {
@@ -163,7 +169,7 @@ export default {
   needs: "/v1/folders",
   title: "Folders",
   show(main) {
-    let folders = [], view = null;
+    let folders = [], view = null, isLeft = false;
     const selection = new Selection();
     const table = new Table("Synced folders", [
       { name: "Folder", sort: folderName, stamp: (f) => f.path, cell: (f) => h("button", { type: "button", class: "quiet long", title: f.path, onclick: () => choose(f.id) }, folderName(f)) },
@@ -185,13 +191,15 @@ export default {
       absent.hidden = folders.length === 0 || folder !== undefined;
       table.show(folders);
       if (view?.key !== (folder && folder.id + folder.role)) {
-        view = folder && details(folder, refresh, onAdded);
+        view?.stop();
+        view = folder && details(folder, selection, refresh, onAdded);
         slot.replaceChildren(view?.element ?? "");
       }
       view?.update(folder);
     }
     async function refresh() {
       ({ folders } = await api.get("/v1/folders"));
+      if (isLeft) return;
       refusal.hidden = true;
       none.hidden = folders.length > 0;
       attribute(table.element, "hidden", folders.length === 0);
@@ -209,7 +217,10 @@ export default {
       text(refusal, `Cannot list the folders: ${error.message}.`);
       refusal.hidden = false;
     });
-    const stops = [repeat(refresh, 1000), offers.stop];
-    return () => stops.forEach((stop) => stop());
+    const stops = [repeat(refresh, 1000), offers.stop, () => view?.stop()];
+    return () => {
+      isLeft = true;
+      stops.forEach((stop) => stop());
+    };
   },
 };

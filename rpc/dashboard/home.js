@@ -27,13 +27,14 @@ const oneColumn = matchMedia("(max-width: 640px)");
 const mark = () => h("span", { class: "mark", "aria-hidden": "true" });
 const heading = (title, href) => h("h2", {}, href ? h("a", { href }, title) : title);
 
-// Creates a section with a list of {id, status, title, href, words, note}. The result's `show` function updates the list.
+// Creates a section with a list of {id, status, title, href, words, note}. The result's `show` function updates the list, which is null while unknown.
 // The heading links to the page `href`, which also has the items beyond the first `most`.
 function panel(title, href, empty, most = Infinity) {
   const list = h("ul", { class: "summary" }), none = h("p", { class: "empty" }, empty), more = h("a", { class: "more", href });
   const body = h("div", {}, list, none, more), element = h("section", { "aria-label": title }, heading(title, href), body);
-  function show(items) {
-    none.hidden = items.length > 0;
+  function show(loaded) {
+    const items = loaded ?? [];
+    none.hidden = !loaded || items.length > 0;
     more.hidden = items.length <= most;
     text(more, `Show all ${items.length.toLocaleString("en")}`);
     keyed(list, items.slice(0, most), (item) => item.id, () => h("li", {}, mark(), h("a"), h("span"), h("small")), (li, item) => {
@@ -66,7 +67,7 @@ function peerPanel() {
   element.append(h("div", { class: "ring-and-list" }, h("div", {}, ring.element, ring.legend), body));
   return { element, stop: watch("node peers names", () => {
     ring.update();
-    show([...state.peers.values()].map(peerItem).sort((a, b) => a.order.localeCompare(b.order)));
+    show(state.node && [...state.peers.values()].map(peerItem).sort((a, b) => a.order.localeCompare(b.order)));
   }) };
 }
 
@@ -108,12 +109,15 @@ const isUnused = (devices) => state.peers.size + state.transfers.size === 0 && [
 // Returns the status, the heading and the sentence under the heading.
 function headlineOf(problems, devices) {
   const folders = state.folders ?? [], online = devices.filter((device) => device.status === "ok").length;
-  const lead = `This node knows ${count(countPeers(), "peer")}${devices.length ? `, and is connected to ${online} of ${count(devices.length, "device")}` : ""}.`;
+  const lead = `This node knows ${count(countPeers(), "peer")}${devices.length ? `, and is connected to ${online} of ${count(devices.length, "device")}` : ""}.`
+    + (state.accessRefusal ? " This login cannot see the folders and permissions, or their problems." : "");
   if (state.live === false)
     return ["gone", "The node does not respond", `This page shows its state at ${clock(state.heard ?? Date.now())}. After a restart, run ghostnet dashboard to get a new link.`];
+  if (problems === null) return ["gone", "Checking…", lead];
   if (problems.length > 0)
     return [problems.some((p) => p.status === "fail") ? "fail" : "warn", `${count(problems.length, "thing needs", "things need")} attention`, lead];
   if (state.offers.length > 0) return ["ok", `${count(state.offers.length, "folder is", "folders are")} offered to you`, lead];
+  if (state.accessRefusal) return ["ok", "No problem is visible", lead];
   if (isUnused(devices))
     return ["ok", "Welcome to ghostnet", "This node is running. Choose a task to begin."];
   if (folders.some((folder) => ["syncing", "scanning"].includes(folder.state))) return ["ok", "Syncing", lead];
@@ -131,17 +135,17 @@ export default {
     const first = h("div", { class: "panels" }), last = h("div", { class: "thirds" });
     const activity = h("div", { class: "panels" }, first, h("div", { class: "halves" }, peers.element, h("div", { class: "panels" }, traffic.element, transfers.element)), last);
     const exchanges = exchangeList("Running exchanges", isOpen), offers = offerList();
-    let problems = [];
+    let problems = null;
     attention.element.classList.add("attention");
     function show() {
       const known = listDevices().filter((device) => !device.removed), [status, headline, words] = headlineOf(problems, known);
-      attention.element.hidden = problems.length === 0;
-      attention.show(problems.map((p) => ({ ...p, id: p.href + p.subject + p.words, title: p.subject })));
+      attention.element.hidden = !problems?.length;
+      attention.show(problems?.map((p) => ({ ...p, id: p.href + p.subject + p.words, title: p.subject })));
       folders.element.hidden = state.folders === null; // A read-only token cannot list the folders.
       activity.hidden = isUnused(known);
-      spaces.show(state.spaces.map(spaceItem));
-      folders.show((state.folders ?? []).map(folderItem));
-      devices.show(known.map(deviceItem));
+      spaces.show(state.spaces?.map(spaceItem));
+      folders.show(state.folders?.map(folderItem));
+      devices.show(state.access || state.accessRefusal || known.length > 0 ? known.map(deviceItem) : null);
       transfers.show();
       // A phone shows one column, in which the peers would push the folders and devices far down.
       const early = oneColumn.matches ? [state.folders?.length > 0 && folders, known.length > 0 && devices].filter(Boolean) : [];
@@ -162,8 +166,8 @@ export default {
     main.append(h("div", { class: "headline" }, dot, h("div", {}, title, lead)), offers.element, attention.element, exchanges.element, activity,
       h("ul", { class: "errands", "aria-label": "Tasks" }, ERRANDS.map(([href, name, words]) => h("li", {}, h("a", { href }, h("b", {}, name), h("span", {}, words))))),
       h("section", { "aria-label": "This device" }, h("h2", {}, "This device"), ...addressToShare(stops)));
-    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers uploads access offers spaces counts", show),
-      watch("spaces", () => updateCounts(state.spaces.slice(0, ITEMS_SHOWN))), watch("folders files nat codes", check), repeat(check, 5000));
+    stops.push(pollDevices(), exchanges.stop, offers.stop, watch("node peers live transfers uploads access accessRefusal offers spaces counts", show),
+      watch("spaces", () => updateCounts(state.spaces?.slice(0, ITEMS_SHOWN) ?? [])), watch("folders files nat codes", check), repeat(check, 5000));
     return () => stops.forEach((stop) => stop());
   },
 };

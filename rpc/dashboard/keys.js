@@ -2,9 +2,11 @@
 
 import * as api from "./api.js";
 import { batch } from "./batch.js";
+import { restoreLineEndings } from "./diff.js";
 import { h, text, attribute, act, field, sentence, toast, confirm } from "./dom.js";
-import { bytes, count, date, short, until } from "./format.js";
+import { bytes, count, date, until } from "./format.js";
 import { findKey } from "./listing.js";
+import { authorOf } from "./names.js";
 import { Table } from "./table.js";
 
 const VALUE_MAX = 1024 * 1024; // No space accepts a larger value.
@@ -29,9 +31,9 @@ export function save(value, name) {
 }
 
 class Editor {
-  // `usual` is the hint for an empty expiry time. `onSaved` is called after every write, even after a version conflict.
-  constructor(path, usual, onSaved) {
-    Object.assign(this, { path, onSaved });
+  // `usual` is the hint for an empty expiry time. The owner sets `onSaved`, which is called after every write, even after a version conflict.
+  constructor(path, usual) {
+    this.path = path;
     this.key = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off" });
     this.value = h("textarea", { rows: 4, spellcheck: "false" });
     this.file = h("input", { type: "file", onchange: () => {
@@ -51,7 +53,11 @@ class Editor {
     const [file] = this.file.files;
     if (file?.size > VALUE_MAX) throw new Error(`${file.name} is larger than 1 MiB, the limit of a value. Share it on the page Files instead`);
     if (file) return api.bytesOf(file);
-    return this.value.value === this.old?.shown ? this.old.value : encode(this.value.value.replaceAll("\n", this.old?.lineEnd ?? "\n"));
+    return encode(restoreLineEndings(this.old?.words ?? "", this.value.value));
+  }
+
+  isEdited() {
+    return this.file.files.length > 0 || this.value.value !== (this.old?.shown ?? "");
   }
 
   async save() {
@@ -95,6 +101,7 @@ class Editor {
       save(value, key);
       return toast("This value is not text, so it was downloaded as a file.");
     }
+    if (this.isEdited() && !confirm(`Discard the unsaved value${this.key.value && ` of ${this.key.value}`}?`)) return;
     const expires = response.headers.get("X-Ghost-Expires") * 1000;
     this.file.value = "";
     this.value.disabled = false;
@@ -102,7 +109,7 @@ class Editor {
     this.key.readOnly = true;
     this.value.value = words;
     this.expires.valueAsNumber = expires ? expires - new Date(expires).getTimezoneOffset() * 60000 : NaN;
-    this.old = { value, shown: this.value.value, lineEnd: words.includes("\r\n") ? "\r\n" : "\n", version: response.headers.get("ETag") };
+    this.old = { words, shown: this.value.value, version: response.headers.get("ETag") };
     if (!this.value.readOnly) {
       this.cancel.hidden = false;
       text(this.heading, `Change ${key}`);
@@ -111,12 +118,22 @@ class Editor {
   }
 }
 
-const writerOf = (entry) => entry.writer_name ?? short(entry.writer);
+// The editor of each space keeps its unsaved value while the user looks at another space or page.
+const editors = new Map();
+addEventListener("beforeunload", (event) => api.isLoggedIn() && [...editors.values()].some((editor) => editor.isEdited()) && event.preventDefault());
+
+function editorOf(space, writable) {
+  const usual = space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.";
+  if (!writable || !editors.get(space)?.isEdited()) editors.set(space, new Editor(`/v1/kv/${space}`, usual));
+  if (!writable) editors.get(space).readOnly();
+  return editors.get(space);
+}
+
+const writerOf = (entry) => authorOf(entry, entry.writer_name);
 const VERSION_COLUMN = { name: "Version", kind: "number extra", sort: (e) => e.version, cell: (e) => e.version };
 // The version in a space is a time, so both share a column.
 const WRITER_COLUMNS = [
-  { name: "Writer", kind: "extra", sort: writerOf, stamp: (e) => `${e.writer} ${e.writer_name} ${e.host}`,
-    cell: (e) => h("span", { title: e.writer }, writerOf(e), e.host && h("span", { class: "label", title: e.node }, `on ${e.host}`)) },
+  { name: "Writer", kind: "extra wrap author", sort: writerOf, cell: writerOf },
   { ...VERSION_COLUMN, name: "Written", stamp: (e) => e.version,
     cell: (e) => h("span", {}, date(e.written_ms / 1000), h("code", { class: "label preview", title: "Version" }, String(e.version))) },
 ];
@@ -140,11 +157,12 @@ export function keys(space, empty, selection, writable = true, changes = null) {
       remove.addEventListener("click", act(remove, async () => {
         if (!confirm(`Delete ${entry.key}? The value will be deleted on all nodes.${undoCopies}`)) return;
         await editor.change("DELETE", entry.key, `"${entry.version}"`);
+        if (editor.key.value === entry.key && !editor.isEdited()) editor.clear();
         toast(`Deleted ${entry.key}.`);
       }));
       return h("span", { class: "actions" }, open, writable && remove);
     } },
-  ], (e) => e.key);
+  ], (e) => e.key, "cards");
   const none = h("p", { class: "empty", hidden: true });
   const reload = () => load().catch((error) => toast(sentence(error.message), true));
   const begin = selection.bind("prefix", h("input", { type: "search", spellcheck: "false", autocomplete: "off", oninput: reload })), filter = field("Key prefix", begin);
@@ -167,8 +185,9 @@ export function keys(space, empty, selection, writable = true, changes = null) {
     const shown = answer.entries.length;
     table.fixOrder(answer.more);
     table.show(answer.entries);
+    changes?.setAuthors(answer.entries);
     text(none, begin.value ? `No key starts with “${begin.value}”.` : empty);
-    attribute(none, "hidden", shown > 0);
+    attribute(none, "hidden", shown > 0 || Boolean(answer.incomplete || answer.removed));
     attribute(table.element, "hidden", shown === 0);
     attribute(filter, "hidden", !begin.value && shown < 10);
     attribute(more, "hidden", !answer.more);
@@ -182,8 +201,8 @@ export function keys(space, empty, selection, writable = true, changes = null) {
     previews = new Map(entries.map((e) => [`${e.version} ${e.key}`, textOf(valueOf(e))?.slice(0, 200) ?? "binary data"]));
     table.show(answer.entries);
   }
-  const editor = new Editor(`/v1/kv/${space}`, space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.", load);
-  if (!writable) editor.readOnly();
+  const editor = editorOf(space, writable);
+  editor.onSaved = load;
   reload();
   // Reload the table when a key changes. A burst of changes causes only one reload.
   const feed = api.listen(() => `/v1/kv/${space}/watch`, ({ type, data }) => {

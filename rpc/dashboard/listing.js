@@ -12,7 +12,7 @@ export const KEYS_MAX = PAGE * PAGES_MAX;
 // Passes each page of keys to `visit`. Returns false if the space has more than KEYS_MAX keys, which are not all visited.
 export async function visitKeys(space, visit, { writers = false } = {}) {
   for (let pages = 0, after = ""; pages < PAGES_MAX; pages++) {
-    const { entries, more } = await api.get(`/v1/kv/${space}?limit=${PAGE}&writers=${Number(writers)}&after=${encodeURIComponent(after)}`);
+    const { entries, more } = await api.get(`/v1/kv/${space}?limit=${PAGE}&writers=${Number(writers)}&hosts=${Number(writers)}&after=${encodeURIComponent(after)}`);
     visit(entries);
     if (!more) return true;
     after = entries.at(-1).key;

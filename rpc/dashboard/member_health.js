@@ -29,17 +29,16 @@ export const healthColumns = (space) => [
   { name: "Finding", kind: "wrap health finding", stamp: (m) => m.health, cell: findingCell },
 ];
 
-// Adds the reports of `check` to the current members, and this node to the list. The check's order then ranks the rows.
-export function withHealth(members, check) {
-  if (!check) return members.map((member, rank) => ({ ...member, rank }));
-  const ranks = new Map(check.members.map((member, rank) => [member.id, rank]));
-  const own = check.members.filter((member) => member.self);
-  return [...own, ...members].map((member) => ({ ...member, rank: ranks.get(member.id) ?? -1, health: check.members[ranks.get(member.id)] }));
-}
+// Returns the rows of the member table. A row has only the data of `check`, if there is one, so that it describes one moment.
+export const rowsOf = (members, check) => (check?.members ?? members).map((member, rank) => ({ ...member, rank, health: check && member }));
 
-export function describeCheck(check) {
+// Returns a text that changes when a member is added, is removed or changes its state.
+const summarizeStates = (members) => members.filter((m) => !m.self).map((m) => `${m.id} ${m.state} ${m.full}`).sort().join();
+
+export function describeCheck(check, members) {
   const healthy = check.members.filter((member) => member.healthy).length;
   const lacksReport = check.members.some((member) => member.state === "reached" && !member.reported);
   const why = " A member reports only to writers, and only if its setting report-to names this space.";
-  return `${healthy} of ${check.members.length} members were healthy at ${check.at}.${lacksReport ? why : ""}`;
+  const outdated = summarizeStates(members) === summarizeStates(check.members) ? "" : " The members have changed since then, so check their health again.";
+  return `${healthy} of ${check.members.length} members were healthy at ${check.at}.${outdated}${lacksReport ? why : ""}`;
 }

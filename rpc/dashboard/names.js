@@ -3,7 +3,7 @@
 import * as api from "./api.js";
 import { h, text, act } from "./dom.js";
 import { short } from "./format.js";
-import { change } from "./state.js";
+import { change, state } from "./state.js";
 
 let names = new Map(), peers = [];
 let numbers = null; // Maps the ids of a local swarm to labels such as "node 7". The map is empty outside a swarm.
@@ -20,6 +20,19 @@ export const isReplaced = (id) => replacedIds.has(id);
 
 // Returns the local name of a peer or space, its label in the swarm, or the start of its id.
 export const nameOf = (id) => names.get(id) ?? swarmLabel(id) ?? short(id);
+
+// Names a member of a space or folder. The id is always included, because members can share a host name and a ticket's name.
+export function memberLabel({ id, name, host }) {
+  if (id === state.node?.id) return "this node";
+  const known = names.get(id) ?? swarmLabel(id) ?? name;
+  return (known ? `${known} (${short(id)})` : short(id)) + (host && !swarmLabel(id) ? ` on ${host}` : "");
+}
+
+// Names the member that has made a write, or its ticket if the node does not know that member.
+export function authorOf({ node, host, local, writer }, ticketName) {
+  if (local) return "this node";
+  return node ? memberLabel({ id: node, name: ticketName, host }) : ticketName || `ticket ${short(writer)}`;
+}
 
 export const spaceLabel = (space) => space.name ?? (space.default ? "_default" : short(space.id));
 export const spaceUrl = (space) => `#/spaces?id=${space.id}`;

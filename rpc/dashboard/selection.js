@@ -28,6 +28,14 @@ export class Selection {
     this.hash = location.hash;
   }
 
+  // Scrolls to `element` once if the link to this page has asked for the part `name`. Returns true in that case.
+  reveal(name, element) {
+    if (this.get("show") !== name || element.hidden || !element.isConnected) return false;
+    this.set({ show: "" });
+    element.scrollIntoView();
+    return true;
+  }
+
   // Restores the value of a form control, and records its changes. Returns the control.
   bind(name, control) {
     if (this.get(name)) control.value = this.get(name);

@@ -7,9 +7,11 @@ import { h, text, attribute, act, field, keyed, sentence, toast, confirm, showDi
 import { ago, bytes, clock, padded, short, span } from "./format.js";
 import { keys } from "./keys.js";
 import { describeKeyCount, keyCount, updateCounts } from "./listing.js";
-import { describeCheck, healthColumns, stateOf, withHealth } from "./member_health.js";
-import { renameButton, spaceLabel, spaceUrl, swarmLabel } from "./names.js";
-import { rekeySection } from "./rekey.js";
+import { lockoutList } from "./lockouts.js";
+import { locks } from "./locks.js";
+import { describeCheck, healthColumns, rowsOf, stateOf } from "./member_health.js";
+import { memberLabel, renameButton, spaceLabel, spaceUrl, swarmLabel } from "./names.js";
+import { rekeySection, spaceTarget } from "./rekey.js";
 import { Selection } from "./selection.js";
 import { poll, repeat, watch } from "./state.js";
 import { Table } from "./table.js";
@@ -53,7 +55,7 @@ function joinForm(onNew) {
 
 // Creates the list of a space's writers. The owner also gets buttons that revoke a writer. `onLoaded` receives the writers.
 function writers(space, isLeaving, onLoaded) {
-  const list = h("ul", { class: "writers" }), none = h("p", { class: "empty" }, "No write tickets have been created.");
+  const list = h("ul", { class: "writers" }), none = h("p", { class: "empty", hidden: true }, "This node knows of no write ticket.");
   async function load() {
     const found = (await api.get(`/v1/spaces/${space.id}/writers`)).writers;
     none.hidden = found.length > 0;
@@ -83,40 +85,16 @@ function writers(space, isLeaving, onLoaded) {
 }
 
 const isDown = (member) => ["unreachable", "refusing", "outdated"].includes(member.state);
-const memberLabel = (member) => swarmLabel(member.id) ?? member.host ?? member.name ?? short(member.id);
 
-// Returns an item of "Needs attention" for each space with a member that is down.
-export async function ofDownMembers() {
-  return (await api.get("/v1/replicas")).replicas.map((replica) => {
-    const names = replica.members.filter(isDown).map(memberLabel);
-    return names.length > 0 && { status: "warn", subject: spaceLabel(replica), href: spaceUrl(replica),
-      words: `This node cannot sync with ${names.join(", ")}.` };
+// Returns the items of "Needs attention" for the replicas that may lack keys, and for the members that are down or full.
+export async function ofReplicas() {
+  return (await api.get("/v1/replicas")).replicas.flatMap((replica) => {
+    const item = (words) => ({ status: "warn", subject: spaceLabel(replica), href: spaceUrl(replica), words });
+    const down = replica.members.filter(isDown).map(memberLabel), full = replica.members.filter((m) => m.full).map(memberLabel);
+    return [replica.incomplete && !replica.offline && item("This replica has never synced or was damaged, so keys may be missing."),
+      down.length > 0 && item(`This node cannot sync with ${down.join(", ")}.`),
+      full.length > 0 && item(`There is no room for new entries on ${full.join(", ")}.`)];
   });
-}
-
-const nodeCell = (id, name, isSelf) => h("span", {}, h("code", { title: id }, short(id)), " ", isSelf ? "this node" : swarmLabel(id) ?? name ?? "");
-
-// Creates the tables of a space's voters and held locks. `show` receives the list of members, which has both.
-function locks() {
-  const voters = new Table("Voters", [
-    { name: "Voter", kind: "most", stamp: (v) => v.id + v.name, cell: (v) => nodeCell(v.id, v.name, v.self) },
-    { name: "State", stamp: (v) => v.state, cell: (v) => h(["lost", "unreachable"].includes(v.state) ? "strong" : "span", {}, v.state) },
-  ], (v) => v.id, "cards");
-  const held = new Table("Held locks", [
-    { name: "Lock", kind: "most wrap", sort: (l) => l.name ?? "", cell: (l) => l.name ?? "(encrypted)" },
-    { name: "Holder", stamp: (l) => l.holder + l.holder_name, cell: (l) => nodeCell(l.holder, l.holder_name, l.self) },
-    { name: "Fence", kind: "number", cell: (l) => String(l.fence) },
-  ], (l) => `${l.fence} ${l.holder} ${l.name}`, "cards");
-  const none = h("p", { class: "empty" }, "No lock is held.");
-  const element = h("div", { hidden: true }, h("h3", {}, "Voters and locks"), voters.element, held.element, none);
-  function show(found) {
-    voters.show(found.voters);
-    held.show(found.locks);
-    attribute(element, "hidden", found.voters.length === 0);
-    attribute(held.element, "hidden", found.locks.length === 0);
-    none.hidden = found.locks.length > 0;
-  }
-  return { element, show };
 }
 
 // Creates the table of a space's other members. The node lists the members with a problem first.
@@ -130,11 +108,12 @@ function members(space, isLeaving) {
     ...healthColumns(space),
     { name: "Decider", kind: "sync", sort: (m) => Number(!m.decider), cell: (m) => (m.decider ? "yes" : "no") },
     { name: "Last contact", kind: "number sync", sort: (m) => m.contact_ago_ms ?? 1e15, cell: (m) => (m.contact_ago_ms == null ? "not since the start" : ago(m.contact_ago_ms)) },
-    { name: "Lag", kind: "number sync", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : "none") },
+    { name: "Lag", kind: "number sync", sort: (m) => -m.lag_ms, cell: (m) => (m.lag_ms ? span(m.lag_ms) : stateOf(m) === "reached" ? "none" : "unknown") },
     { name: "", stamp: (m) => m.state, cell: (member) => {
       const forget = h("button", { type: "button", class: "quiet", "aria-label": `Forget ${memberLabel(member)}` }, "Forget");
       forget.addEventListener("click", act(forget, async () => {
         await api.ask("DELETE", `/v1/spaces/${space.id}/members/${member.id}`);
+        check = null;
         await load();
       }));
       return h("span", { class: "actions" }, isDown(member) && forget);
@@ -158,12 +137,12 @@ function members(space, isLeaving) {
   async function load(query = "") {
     const response = await api.get(`/v1/spaces/${space.id}/members${query}`), found = response.members;
     locking.show(response);
-    table.show(withHealth(found, check));
+    table.show(rowsOf(found, check));
     element.classList.toggle("checked", check !== null);
     text(again, check ? "Show the syncs" : "Check again");
-    text(heading, check ? "All members" : "Other members");
+    text(heading, check ? `All members at ${check.at}` : "Other members");
     const ownRole = response.decider ? " This node is a decider." : "";
-    text(summary, check ? describeCheck(check) : `${found.filter((m) => m.state === "reached").length} of ${found.length} responded at their last check.${ownRole}`);
+    text(summary, check ? describeCheck(check, found) : `${found.filter((m) => m.state === "reached").length} of ${found.length} responded at their last check.${ownRole}`);
     attribute(element, "hidden", found.length === 0);
   }
   load("?ask=1").catch(() => {});
@@ -204,11 +183,12 @@ class View {
     }));
     this.writers = writers(space, () => isLeaving, (found) => changes.setWriters(found));
     this.members = members(space, () => isLeaving);
-    this.conflicts = closed ? null : conflicts(space);
-    this.element.replaceChildren(h("h2", {}, "Keys of ", this.title),
+    this.conflicts = closed ? null : conflicts(space, this.selection);
+    this.lockouts = lockoutList(() => [spaceTarget(this.space)]);
+    this.element.replaceChildren(h("h2", {}, "Keys of ", this.title), this.lockouts.element,
       ...(space.default ? [h("p", { class: "note" }, "This is the node's default space. It holds the keys that commands and programs write without a space.")] : []),
-      ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.table.element, this.conflicts.element, changes.element]),
-      this.members.element, h("p", {}, ticketButton("space", space, () => spaceLabel(this.space), this.writers.load)), this.writers.element, rekeySection(`/v1/spaces/${space.id}`), h("p", {}, leave));
+      ...(closed ? [h("p", {}, "The space is sealed. This node stores the encrypted entries for other members and cannot read them.")] : [this.conflicts.element, this.table.element, changes.element]),
+      this.members.element, h("p", {}, ticketButton("space", space, () => spaceLabel(this.space), this.writers.load)), this.writers.element, rekeySection(spaceTarget(space)), h("p", {}, leave));
   }
 
   close() {
@@ -216,7 +196,8 @@ class View {
     this.members?.stop();
     this.conflicts?.stop();
     this.writers?.stop();
-    this.table = this.members = this.conflicts = this.writers = null;
+    this.lockouts?.stop();
+    this.table = this.members = this.conflicts = this.writers = this.lockouts = null;
   }
 }
 
@@ -232,7 +213,7 @@ export default {
       { name: "Role", sort: (s) => s.role, cell: (s) => ROLES[s.role] },
       { name: "Size", kind: "number extra", sort: (s) => -keyCount(s), cell: describeKeyCount },
       { name: "Members in contact", kind: "number extra", sort: (s) => -s.reached, cell: (s) => `${s.reached} of ${s.members}` },
-      { name: "Last synced", kind: "number extra", sort: (s) => s.equal_ago_ms ?? 1e15, cell: (s) => ago(s.equal_ago_ms) },
+      { name: "Last synced", kind: "number extra", sort: (s) => s.equal_ago_ms ?? 1e15, cell: (s) => (s.equal_ago_ms === null && s.members > 0 ? "unknown" : ago(s.equal_ago_ms)) },
       { name: "", label: "Problem", kind: "most wrap", cell: (s) => s.trouble ?? "" },
       { name: "", cell: (s) => renameButton("space", s, load), stamp: (s) => s.id + s.name },
     ], (s) => s.id, "cards");

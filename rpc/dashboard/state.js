@@ -19,7 +19,7 @@ export const state = {
   accessRefusal: null, // The reason why the token may not list `access`.
   offers: [], // The folders that other devices have offered, which loadOffers updates.
   replicas: [],
-  spaces: [],
+  spaces: null,
   codes: [], // The exchanges with a code, oldest first, which loadCodes updates.
   samples: [],
   lookups: [], // Newest first. Each element is {number, id, kind, target, at, hops: [], done}

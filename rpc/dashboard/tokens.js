@@ -17,6 +17,7 @@ export function scopeOf({ spaces, topics, files, metrics, origins }) {
   return (scopes.join(", ") || "the entire node") + (origins.length ? `, for pages of ${origins.join(", ")}` : "");
 }
 
+// Returns {element, hideIfRevoked}. That function receives the current tokens.
 function createForm(onCreated) {
   const input = (more) => h("input", { type: "text", spellcheck: "false", autocomplete: "off", ...more });
   const name = input({ required: true }), spaces = input(), topics = input(), origins = input();
@@ -27,10 +28,17 @@ function createForm(onCreated) {
     .map(([value, label]) => h("option", { value: String(value) }, label)));
   const button = h("button", {}, "Create a token"), token = h("code", { class: "long" });
   const result = h("div", { class: "copyable", hidden: true }, token, copyButton(() => token.textContent, "the token"));
-  return h("form", { onsubmit: act(button, async () => {
+  let shownName = null;
+  function hideIfRevoked(tokens) {
+    if (tokens.some((t) => t.name === shownName && !t.shared)) return;
+    text(token, "");
+    result.hidden = true;
+  }
+  const element = h("form", { onsubmit: act(button, async () => {
     const created = await api.ask("POST", "/v1/tokens", { name: name.value.trim(), read_only: access.value === "read",
       files: files.value === "yes", metrics: metrics.value === "yes", origins: listOf(origins), ...(lifetime.value && { ttl: Number(lifetime.value) }),
       ...(spaces.value.trim() && { spaces: listOf(spaces) }), ...(topics.value.trim() && { topics: listOf(topics) }) });
+    shownName = created.name;
     text(token, created.token);
     result.hidden = false;
     toast("Copy the token now. It cannot be shown again.");
@@ -41,6 +49,7 @@ function createForm(onCreated) {
   field("Metrics", metrics, "Allows reading /metrics, for example for Prometheus."),
   field("Origins", origins, "The web sites that may use the token, such as http://localhost:8000, separated by commas."),
   button, h("div", { role: "status" }, result));
+  return { element, hideIfRevoked };
 }
 
 export default {
@@ -61,8 +70,12 @@ export default {
       { name: "", cell: (t) => (t.shared ? h("span", {}, "From token-list") : revokeButton(t)), stamp: keyOf },
     ], keyOf, "cards");
     const none = h("p", { class: "empty" });
+    const form = createForm(load);
+    let turns = 0;
     async function load() {
-      const { tokens } = await api.get("/v1/tokens");
+      const turn = ++turns, { tokens } = await api.get("/v1/tokens");
+      if (turn !== turns) return; // An older list would lack a token that has just been created.
+      form.hideIfRevoked(tokens);
       table.show(tokens);
       attribute(table.element, "hidden", tokens.length === 0);
       attribute(none, "hidden", tokens.length > 0);
@@ -70,7 +83,7 @@ export default {
     }
     table.element.hidden = true;
     main.append(h("h1", {}, "Tokens"), h("div", {}, table.element, none),
-      h("section", { class: "narrow", "aria-label": "New token" }, h("h2", {}, "New token"), createForm(load)));
+      h("section", { class: "narrow", "aria-label": "New token" }, h("h2", {}, "New token"), form.element));
     load().catch((error) => text(none, sentence(error.message)));
     return repeat(load, 3000);
   },

@@ -21,8 +21,8 @@ const pathOf = (topic, space) => `/v1${space ? `/spaces/${api.part(space)}` : ""
 function spaceChoice(first = "") {
   const select = h("select");
   function list(chosen) {
-    const absent = chosen && !state.spaces.some((space) => space.id === chosen) ? [{ id: chosen }] : [];
-    keyed(select, [{ id: "" }, ...state.spaces, ...absent], (space) => space.id, (space) => h("option", { value: space.id }),
+    const spaces = state.spaces ?? [], absent = chosen && !spaces.some((space) => space.id === chosen) ? [{ id: chosen }] : [];
+    keyed(select, [{ id: "" }, ...spaces, ...absent], (space) => space.id, (space) => h("option", { value: space.id }),
       (option, space) => text(option, space.id ? `Members of ${spaceLabel(space)}` : "The whole network"));
     select.value = chosen;
   }
@@ -74,7 +74,7 @@ function onceForm(space) {
   return h("details", {}, h("summary", {}, "Send a message without subscribing"), h("form", { class: "line", onsubmit: act(send, async () => {
     if (sizeOf(words.value) > MESSAGE_MAX) throw new Error("the message is larger than the limit of 16 KiB. Share it as a file instead");
     const { neighbours } = await api.ask("POST", pathOf(topic.value, space.value), new TextEncoder().encode(words.value));
-    toast(neighbours ? `Sent to ${topic.value}, through ${count(neighbours, "neighbour")}.` : `No other node is subscribed to ${topic.value}.`, !neighbours);
+    toast(neighbours ? `Sent to ${topic.value}, through ${count(neighbours, "neighbour")}.` : `This node has found no other subscriber of ${topic.value}.`, !neighbours);
     words.value = "";
   }) }, field("To topic", topic), field("Recipients", space), field("Message text", words), send));
 }

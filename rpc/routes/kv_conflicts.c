@@ -22,7 +22,8 @@ static GN_JSON_TABLE(list_json, struct gn_api_kv_conflict_list, NULL, GN_FIELD(s
 static GN_JSON_TABLE(conflict_json, struct gn_api_kv_conflict, NULL, GN_FIELD(key),
                      GN_FIELD_AS("value_base64", value, .write = gn_rpc_write_base64), GN_FIELD(deleted),
                      GN_FIELD(version), GN_FIELD(writer), GN_FIELD(local), GN_FIELD(current_version),
-                     GN_FIELD(kept_until), GN_FIELD(expires), GN_RPC_MACHINE_FIELDS);
+                     GN_FIELD_AS("same_value", is_same_value), GN_FIELD(kept_until), GN_FIELD(expires),
+                     GN_RPC_MACHINE_FIELDS);
 
 static GN_JSON_TABLE(conflicts_json, struct gn_api_kv_conflicts, NULL,
                      GN_FIELD_LIST("conflicts", items, len, conflict_json), GN_FIELD(more));

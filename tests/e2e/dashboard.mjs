@@ -213,7 +213,7 @@ async function aTopicCarriesWords() {
   await page.getByLabel("To topic").fill("nobody-there");
   await page.getByLabel("Message text").fill("hello?");
   await button("Send once").click();
-  await sees("No other node is subscribed to nobody-there.");
+  await sees("This node has found no other subscriber of nobody-there.");
   await page.getByLabel("Topic", { exact: true }).fill("plans");
   await page.getByLabel("Readers").selectOption({ index: 1 });
   await button("Subscribe").click();

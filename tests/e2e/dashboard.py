@@ -8,8 +8,9 @@ import shutil
 import subprocess
 
 import swarm_commands
-from libdays import movable_clock
-from libswarm import PATIENCE, PROGRAM, Swarm, check, extended, main
+from fleet_health import SMALL_STORE
+from libdays import movable_clock, small_disk
+from libswarm import PATIENCE, PROGRAM, Node, Swarm, check, extended, main
 from roots import allow, private_env
 
 SOURCE = os.environ.get("GN_SOURCE_DIR", ".")
@@ -114,6 +115,20 @@ def pages_show_the_true_state_and_change_only_what_the_user_means():
 
 
 @extended
+def pages_show_members_that_are_full_cut_off_or_locked_out():
+    if missing():
+        return f"SKIPPED: {missing()} (./dev test --all installs it)"
+    with small_disk(48) as disk, Swarm() as swarm:
+        env, top = private_env(swarm), pathlib.Path(swarm.dir).resolve()
+        nodes = swarm.start(3, env=env)
+        small = Node(swarm, 3, ["--bootstrap", nodes[0].address], env if disk else SMALL_STORE, directory=disk and f"{disk}/node")
+        swarm.nodes.append(small.start().wait_ready())
+        descriptions = [describe(node, pid=node.process.pid, root=str(allow(node, top / f"root{node.index}"))) for node in nodes]
+        run_checks("dashboard_team.mjs", *descriptions, describe(small, disk=disk))
+        swarm.drain()
+
+
+@extended
 def sessions_work_over_https_and_say_why_they_end():
     if missing():
         return f"SKIPPED: {missing()} (./dev test --all installs it)"
@@ -141,4 +156,5 @@ def files_come_compressed_and_are_not_sent_twice():
 
 if __name__ == "__main__":
     main(people_click_through_the_dashboard, home_shows_a_swarm_by_its_numbers, pages_show_the_true_state_and_change_only_what_the_user_means,
-         sessions_work_over_https_and_say_why_they_end, files_come_compressed_and_are_not_sent_twice)
+         pages_show_members_that_are_full_cut_off_or_locked_out, sessions_work_over_https_and_say_why_they_end,
+         files_come_compressed_and_are_not_sent_twice)

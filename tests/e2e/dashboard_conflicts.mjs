@@ -15,13 +15,20 @@ async function openConflicts() {
 async function homeLinksToTheSpaceWithTheConflicts() {
   const tab = await openTab(node, "/");
   await tab.page.getByRole("listitem").filter({ hasText: "2 writes lost against a concurrent write." }).getByRole("link").click();
-  await tab.sees("Conflicts (2)");
+  await conflictOf(tab, "a/restored").waitFor();
   assert.ok(tab.page.url().endsWith(`id=${node.space}`));
+}
+
+async function anEqualValueNeedsNoDecision() {
+  const tab = await openConflicts(), row = conflictOf(tab, "a/equal");
+  await row.getByText("nothing to decide").waitFor();
+  assert.deepEqual(await row.getByRole("button").allTextContents(), ["Dismiss"]);
 }
 
 async function aConflictShowsTheWinner() {
   const tab = await openConflicts();
   await conflictOf(tab, "a/restored").getByText("won", { exact: true }).waitFor();
+  await conflictOf(tab, "a/restored").getByText(node.winner.slice(0, 8)).waitFor();
   await tab.inspect("conflicts");
 }
 
@@ -39,7 +46,8 @@ async function restoreWorksAfterAnotherWrite() {
   await tab.click("Restore: a/restored");
   await tab.sees("Restored the losing write");
   await tab.click("Dismiss: a/dismissed");
+  await tab.click("Dismiss: a/equal");
   await tab.page.getByText(/^Conflicts \(/).waitFor({ state: "hidden" });
 }
 
-await runChecks(homeLinksToTheSpaceWithTheConflicts, aConflictShowsTheWinner, restoreWorksAfterAnotherWrite);
+await runChecks(homeLinksToTheSpaceWithTheConflicts, aConflictShowsTheWinner, anEqualValueNeedsNoDecision, restoreWorksAfterAnotherWrite);

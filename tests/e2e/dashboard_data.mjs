@@ -1,6 +1,6 @@
 // dashboard_data.mjs NODE OTHER - checks that the pages show the true state, and change only what the user means. dashboard.py starts this script.
 import assert from "node:assert/strict";
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { nodeOf, openTab, runChecks } from "./dashboard_checks.mjs";
 import { openPage } from "./dashboard_layout.mjs";
@@ -89,6 +89,27 @@ async function aLongKeyLeavesTheEditorOnTheScreen() {
   await tab.click(`Edit ${key}`);
   await tab.sees(`Change ${key}`);
   await tab.inspect("long-key");
+}
+
+async function theEditorKeepsUnsavedTextAndLineEndings() {
+  const space = await newSpace("drafts");
+  await write(space, { mixed: "a\r\nb\nc\rd\n\r\ne\r\nf", second: "2" });
+  const tab = await openTab(node, `/spaces?id=${space}`), value = tab.page.locator(".editor").getByLabel("Value"), edited = "A\nb\nnew\nc\nd\n\nE\nf";
+  await tab.click("Edit mixed");
+  await tab.sees("Change mixed");
+  await value.fill(edited);
+  await tab.click("Save");
+  await tab.sees("Saved mixed.");
+  assert.equal(String(await read(space, "mixed")), "A\r\nb\nnew\nc\rd\n\r\nE\r\nf");
+  await fillEditor(tab, "third", "unsaved");
+  assert.equal(await tab.answer("Edit second", false), "Discard the unsaved value of third?");
+  await openPage(tab.page, "Files");
+  await openPage(tab.page, "Spaces");
+  assert.equal(await value.inputValue(), "unsaved");
+  await tab.answer("Edit second", true);
+  await tab.click("Edit mixed");
+  await tab.sees("Change mixed");
+  assert.equal(tab.questions.length, 2);
 }
 
 async function aNewNameOrRoleAppearsWithoutAReload() {
@@ -233,6 +254,31 @@ async function aPatternIsCheckedBeforeTheShare() {
   assert.equal(tab.questions.length, 1);
 }
 
+async function omittedFilesStayListedUntilTheShareEnds() {
+  createFiles({ "project/main.c": "code", "project/.env": "secret" });
+  symlinkSync("../elsewhere", `${node.root}/project/outside`);
+  const tab = await openTab(node, "/files"), notice = tab.page.getByRole("listitem").filter({ hasText: "Not included in project" });
+  await chooseShare(tab, ["project"], "");
+  await tab.click("Share project");
+  await tab.row("project/").waitFor();
+  await openPage(tab.page, "Spaces");
+  await openPage(tab.page, "Files");
+  for (const name of [".env", "outside"]) await notice.getByText(name).waitFor();
+  await tab.inspect("omitted");
+  await tab.click("Stop sharing", tab.row("project/"));
+  await notice.waitFor({ state: "detached" });
+}
+
+async function anUnsharedFolderCloses() {
+  createFiles({ "shelf/book.txt": "pages" });
+  node.run("share", `${node.root}/shelf`);
+  const tab = await openTab(node, "/files");
+  await tab.click("Open", tab.row("shelf/"));
+  await tab.row("book.txt").waitFor();
+  await tab.click("Stop sharing", tab.row("shelf/"));
+  await tab.page.getByRole("region", { name: "Folder", exact: true }).waitFor({ state: "hidden" });
+}
+
 async function aCheckNamesChangedFiles() {
   createFiles({ "edited.txt": "before", "vanished.txt": "present", "drafts/edited.txt": "inside" });
   for (const name of ["edited.txt", "vanished.txt", "drafts"]) node.run("share", `${node.root}/${name}`);
@@ -345,6 +391,7 @@ async function aSpaceShowsItsVotersAndHeldLocks() {
   const response = await fetch(`${node.api}/v1/spaces/${id}/locks/%3Cb%3Ebackup`, { method: "POST", headers: { Authorization: `Bearer ${node.token}` } });
   const { fence, secret } = JSON.parse(Buffer.from((await response.body.getReader().read()).value).toString().split("\n")[0]).held;
   await tab.row("<b>backup").getByText(String(fence)).waitFor();
+  await tab.page.getByRole("heading", { name: "Held locks" }).waitFor(); // A phone shows no table headers.
   await tab.inspect("locks");
   await node.ask("DELETE", `/v1/spaces/${id}/locks/%3Cb%3Ebackup?secret=${secret}`);
   await tab.sees("No lock is held.");
@@ -355,6 +402,8 @@ async function aReadOnlyTokenIsToldWhatItCannotSee() {
   await tab.sees(/cannot list the others, or any permissions: a limited token cannot/);
   assert.equal(await tab.page.getByText("No devices yet").isVisible(), false);
   await tab.inspect("devices");
+  await openPage(tab.page, "Home");
+  await tab.sees("This login cannot see the folders");
   await openPage(tab.page, "Folders");
   await tab.sees(/^Cannot list the folders: a limited token cannot/);
 }
@@ -371,6 +420,16 @@ async function aNewTokenAppearsWithoutAReload() {
   await tab.page.getByText(/^(No limited tokens yet|viewer$)/).first().waitFor();
   node.run("token", "new", "later", "--metrics");
   await tab.row("later").waitFor();
+}
+
+async function aRevokedTokenLeavesTheScreen() {
+  const tab = await openTab(node, "/tokens"), secret = tab.page.locator(".copyable code");
+  await tab.page.getByLabel("Name", { exact: true }).fill("brief");
+  await tab.click("Create a token");
+  await tab.row("brief").waitFor();
+  await secret.waitFor();
+  await tab.click("Revoke brief");
+  await secret.waitFor({ state: "hidden" });
 }
 
 /* ---- Codes ---- */
@@ -406,6 +465,7 @@ async function aDeviceIsPairedWithACode() {
 }
 
 await runChecks(aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
+  theEditorKeepsUnsavedTextAndLineEndings, omittedFilesStayListedUntilTheShareEnds, anUnsharedFolderCloses, aRevokedTokenLeavesTheScreen,
   aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, aLargeBusySpaceIsNotListedAgainAndAgain,
   latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic, aLinkCannotRedirectAMessage,
   aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,

@@ -27,6 +27,7 @@ export const layoutProblems = (page) => page.evaluate(async () => {
   const all = (selector) => [...document.querySelectorAll(selector)].filter((e) => e.getBoundingClientRect().width > 1);
   const describe = (problem) => (e) => `${problem}: ${e.getAttribute("aria-label") ?? e.outerHTML.slice(0, 100)}`;
   const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+  const hasEllipsis = (e) => getComputedStyle(e).textOverflow === "ellipsis" && e.scrollWidth > e.clientWidth;
   scrollTo(0, 0);
   toast("This error message is long enough to need several lines on a phone. ".repeat(3), true);
   const box = document.querySelector(".toast:last-child").getBoundingClientRect();
@@ -37,6 +38,7 @@ export const layoutProblems = (page) => page.evaluate(async () => {
     ...all("html").filter((e) => e.scrollWidth > innerWidth).map(() => "the page is wider than the window"),
     ...all("nav").filter((e) => e.offsetHeight > 48).map(describe("more than one row")),
     ...all(".scroll, .chart strong, nav, dialog").filter((e) => e.scrollWidth > e.clientWidth + 1).map(describe("cut off")),
+    ...all("td, td .name, .editor h3, .entry > *, .transfers b").filter(hasEllipsis).map(describe("ambiguous, because it is cut off")),
     ...all("input:not([type=checkbox]), select, textarea").filter((e) => e.offsetWidth < 60).map(describe("too narrow")),
     ...all(".chart").filter((e) => !e.querySelector(".y-axis").textContent || !e.querySelector(".x-axis").textContent).map(describe("no axes")),
   ];

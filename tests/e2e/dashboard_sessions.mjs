@@ -64,6 +64,20 @@ async function anExpiredTokenOrLinkIsCalledExpired() {
   await showsReason(tab, /^The login link has expired\./);
 }
 
+async function aLoginThatExpiresOnAnOpenPageSavesNothing() {
+  const { id } = await node.ask("POST", "/v1/spaces", {}), tab = await openSecurely(node.token);
+  await tab.page.goto(`${node.tls}/#/spaces?id=${id}`);
+  await tab.page.locator(".editor").getByLabel("Key").fill("late");
+  await tab.page.locator(".editor").getByLabel("Value").fill("value");
+  advanceNode(25 * HOUR);
+  await tab.button("Save").click({ timeout: 1000 }).catch(() => {}); // One of the page's own requests may notice the expiry first.
+  await showsReason(tab, "The session has expired.");
+  assert.deepEqual([(await node.ask("GET", `/v1/kv/${id}`)).entries, tab.questions], [[], []]);
+  await tab.page.getByLabel("Or paste the token").fill(node.token);
+  await tab.click("Open the dashboard");
+  await tab.sees(`Keys of ${id.slice(0, 8)}`);
+}
+
 async function aSessionIsRenewedUntilItsWeekEnds() {
   const profile = await newProfile();
   await profile.clock.install({ time: Date.now() + ahead * 1000 });
@@ -83,4 +97,5 @@ async function aSessionIsRenewedUntilItsWeekEnds() {
   assert.match(tab.page.url(), /#\/logs$/);
 }
 
-await runChecks(aLoginLinkWorksOverHttps, logoutEndsTheSessionsOfAllTabs, aRevokedTokenIsNamedAsTheReason, anExpiredTokenOrLinkIsCalledExpired, aSessionIsRenewedUntilItsWeekEnds);
+await runChecks(aLoginLinkWorksOverHttps, logoutEndsTheSessionsOfAllTabs, aRevokedTokenIsNamedAsTheReason, anExpiredTokenOrLinkIsCalledExpired,
+  aLoginThatExpiresOnAnOpenPageSavesNothing, aSessionIsRenewedUntilItsWeekEnds);

@@ -225,12 +225,13 @@ def the_dashboard_restores_and_dismisses_losing_writes():
     with Swarm() as swarm:
         (a, b), space = make_team(swarm, ["write"])
         keys = ["a/restored", "a/dismissed"]
-        write_apart([a, b], (a, lambda n: batch(n, space, dict.fromkeys(keys, {"value": "<b>lost</b>", "ttl": 7200}))),
-                    (b, lambda n: batch(n, space, dict.fromkeys(keys, "won"))))
+        write_apart([a, b], (a, lambda n: batch(n, space, dict.fromkeys([*keys, "a/equal"], {"value": "<b>lost</b>", "ttl": 7200}))),
+                    (b, lambda n: batch(n, space, dict.fromkeys([*keys, "a/equal"], "won"))))
         restart([a, b], space)
+        put(a, space, "a/equal", "<b>lost</b>")
         a.json("POST", "/v1/spaces", {})
         expires = a.json("GET", f"/v1/spaces/{space}/conflicts?key=a/restored")["conflicts"][0]["expires"]
-        dashboard.run_checks("dashboard_conflicts.mjs", dashboard.describe(a, space=space))
+        dashboard.run_checks("dashboard_conflicts.mjs", dashboard.describe(a, space=space, winner=b.id))
         restored = a.json("GET", f"/v1/kv/{space}?prefix=a/restored")["entries"][0]
         check(expires > time.time() and abs(restored["expires"] - expires) < 60, f"the expiry was {expires}, and the key is now {restored}")
         check([get(a, space, key) for key in keys] == ["<b>lost</b>", "won"] and losers(a, space) == [], "the buttons had no effect")

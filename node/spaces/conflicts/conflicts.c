@@ -66,14 +66,25 @@ static bool collect_conflict(void *data, const struct gn_conflict_store_item *it
     return true;
 }
 
+static bool has_value(struct conflict_page *p, const struct gn_kv_entry *e, struct gn_slice expected)
+{
+    struct gn_slice value = e->value;
+    if (p->losers->ticket->seal == GN_KV_SEAL_OPEN &&
+        gn_cipher_show_value(p->losers->cipher, p->plain, &value, e->key, e->value))
+        return false;
+    return gn_slice_eq(value, expected);
+}
+
 static enum gn_err add_current_versions(struct conflict_page *p, struct gn_replica *replica)
 {
     for (size_t i = 0; i < p->result.len; i++) {
         struct gn_kv_entry e;
-        const enum gn_err err = gn_replica_get(replica, &e, p->items[i].key);
+        struct gn_api_kv_conflict *c = &p->items[i];
+        const enum gn_err err = gn_replica_get(replica, &e, c->key);
         if (err && err != GN_E_NOT_FOUND && err != GN_E_AUTH)
             return err;
-        p->items[i].current_version = gn_kv_write_current(err == GN_E_NOT_FOUND ? NULL : &e, gn_os_clock_wall());
+        c->current_version = gn_kv_write_current(err == GN_E_NOT_FOUND ? NULL : &e, gn_os_clock_wall());
+        c->is_same_value = c->current_version == 0 ? c->deleted : !err && !c->deleted && has_value(p, &e, c->value);
     }
     return GN_OK;
 }
