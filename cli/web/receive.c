@@ -55,8 +55,8 @@ static void show_upload_page(const struct gn_web_request *r)
         &page,
         "<progress id=\"progress\" aria-label=\"Upload\" hidden></progress>\n"
         "<button id=\"cancel\" class=\"second\" hidden>Cancel</button>\n"
-        "<p id=\"status\" role=\"status\"></p>\n<p id=\"retrying\" class=\"advice\" hidden>This page keeps "
-        "trying.</p>\n"
+        "<p id=\"status\" role=\"status\"></p>\n"
+        "<p id=\"retrying\" hidden>This page keeps trying.</p>\n"
         "<p id=\"detail\" class=\"size\"></p>\n"
         "<button id=\"retry\" hidden>Try again</button>\n"
         "<h2 id=\"arrived\" hidden>Stored on the other computer as</h2>\n<ul id=\"sent\" class=\"files\"></ul>\n");

@@ -147,7 +147,7 @@ async function aSpaceIsMadeAndFilled() {
   await editor.getByLabel("Value").fill("soup");
   await button("Save").click();
   await row("menu/monday").getByText("soup").waitFor();
-  await row("menu/monday").getByText("owner").waitFor();
+  await row("menu/monday").getByText("this node").waitFor();
   await page.getByRole("log", { name: "Latest changes" }).getByText(/^menu\/monday (= soup|set)$/).waitFor(); // "set": before the page listened
   const [{ id }] = (await (await ask("GET", "/v1/spaces")).json()).spaces;
   await Promise.all(Array.from({ length: 12 }, (_, i) => ask("PUT", `/v1/kv/${id}/guest-${i}.`, "x")));
