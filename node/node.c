@@ -36,6 +36,7 @@
 #include "node/observe/sample.h"
 #include "node/rotation/sender.h"
 #include "node/spaces/marker.h"
+#include "node/spaces/members/members.h"
 #include "node/spaces/spaces.h"
 #include "node/state.h"
 #include "node/streams/streams.h"
@@ -673,6 +674,20 @@ static void on_restart_result(struct gn_api_call *call, enum gn_err err, const c
         GN_LOG(&n->log, GN_LOG_ERROR, "network.key.not_used", GN_F_STR("why", detail ? detail : gn_err_text(err)));
 }
 
+/* A ticket in `join-space` is the operator's choice, as a name is. Other tickets give their owner no authority. */
+static bool is_fleet_owner(void *node, const struct gn_id *peer)
+{
+    const struct gn_node *n = node;
+    struct gn_spaces_parts parts;
+    for (const struct gn_declared *d = n->declared; d < n->declared + n->declared_len; d++) {
+        const bool is_joined = !d->is_folder && gn_spaces_parts(n->spaces, &d->id, &parts);
+        const struct gn_member *m = is_joined ? gn_members_record(parts.members, peer) : NULL;
+        if (m && (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_OWNER)
+            return true;
+    }
+    return false;
+}
+
 static void restart_with_new_key(void *data)
 {
     struct gn_node *n = data;
@@ -690,6 +705,7 @@ static enum gn_err open_rotation(struct gn_node *n, char why[GN_WHY_MAX])
         .self = n->identity.id,
         .home = {n->dir.path, gn_config_text(n->config, GN_CONF_NETWORK_KEY), n->key_digest},
         .restart = n->hooks.restart ? restart_with_new_key : NULL,
+        .is_fleet_owner = is_fleet_owner,
         .owner = n};
     const enum gn_err err = *config.home.configured ? gn_rotation_member_new(&n->rotation, &config) : GN_OK;
     return err ? gn_why_fail(why, err, "cannot set up", "key rotation", "free some memory") : GN_OK;

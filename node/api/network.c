@@ -20,6 +20,7 @@ struct peer_list {
     struct gn_api_rotation_member *items;
     size_t len, cap;
     size_t requested_len; /* The number of items, at the start, that the request lists. */
+    bool is_plan;
     enum gn_err err;
 };
 
@@ -89,6 +90,33 @@ static bool is_locked_out(const struct peer_list *r, const struct gn_id *id)
     return is_removed_here(r, id);
 }
 
+static bool is_fleet_space(const struct gn_node *n, const struct gn_id *space)
+{
+    for (const struct gn_declared *d = n->declared; d < n->declared + n->declared_len; d++)
+        if (!d->is_folder && gn_id_eq(&d->id, space))
+            return true;
+    return false;
+}
+
+/* The nodes of a fleet have no names for each other, so its owner plans with the members of the fleet's space. While a
+ * locked-out device has the key of that space, any member could be that device under a new id, and none is chosen. */
+static void add_fleet_members(void *peer_list, const char *kind, const struct gn_api_rekey_report *report)
+{
+    struct peer_list *r = peer_list;
+    const struct gn_api_rekey_member *end = report->members + report->members_len;
+    struct gn_spaces_parts parts;
+    bool needs_rekey = false;
+    (void)kind;
+    if (!is_fleet_space(r->node, &report->space) || !gn_spaces_parts(r->node->spaces, &report->space, &parts) ||
+        !gn_replica_ticket(parts.replica)->is_owner)
+        return;
+    for (const struct gn_api_rekey_member *m = report->members; m < end; m++)
+        needs_rekey |= is_locked_out(r, &m->id) && gn_api_rekey_has_access(r->node, &report->space, m);
+    for (const struct gn_api_rekey_member *m = report->members; m < end; m++)
+        if ((m->state == GN_API_REKEY_MEMBER || m->state == GN_API_REKEY_PENDING) && !m->is_forgotten)
+            add_peer(r, &m->id, r->is_plan && !needs_rekey ? GN_API_ROTATION_READY : GN_API_ROTATION_SKIPPED);
+}
+
 /* A member without the new network key can no longer learn of a rekey, but can still reach the removed device. */
 static void add_exposed_members(void *peer_list, const char *kind, const struct gn_api_rekey_report *report)
 {
@@ -115,8 +143,8 @@ static void add_exposed_members(void *peer_list, const char *kind, const struct 
     }
 }
 
-/* Lists the peers of the request, the named peers, the exposed members, and the peers that this node is in contact
- * with. The caller frees r->items. */
+/* Lists the peers of the request, the named peers, the members of this node's fleet, the exposed members, and the peers
+ * that this node is in contact with. The caller frees r->items. */
 static enum gn_err fill_peer_list(struct peer_list *r, struct gn_node *n, const struct gn_api_rotate_key *req)
 {
     struct gn_api_name entry;
@@ -134,6 +162,7 @@ static enum gn_err fill_peer_list(struct peer_list *r, struct gn_node *n, const 
     for (struct gn_slice rest = gn_names_entries(n->names); gn_names_next(&entry, &rest);)
         if (entry.kind == GN_API_NAME_PEER)
             add_peer(r, &entry.id, req->dry_run ? GN_API_ROTATION_READY : GN_API_ROTATION_SKIPPED);
+    enum gn_err err = gn_api_rekey_visit(n, add_fleet_members, r);
     for (size_t i = 0; i < peers_len; i++)
         if (peers[i].bootstrap)
             add_server(r, &peers[i].contact.id);
@@ -142,7 +171,8 @@ static enum gn_err fill_peer_list(struct peer_list *r, struct gn_node *n, const 
     add_known_servers(r, &reach);
     free(peers);
     follow_owners_removals(r);
-    const enum gn_err err = gn_api_rekey_visit(n, add_exposed_members, r);
+    if (!err)
+        err = gn_api_rekey_visit(n, add_exposed_members, r);
     return err ? err : r->err;
 }
 
@@ -200,7 +230,7 @@ static void rotate_network_key(void *node, struct gn_api_call *call, const struc
     char detail[GN_WHY_MAX];
     const char *why = NULL;
     struct gn_key_history history;
-    struct peer_list peer_list = {.node = n, .removed = &history.removed};
+    struct peer_list peer_list = {.node = n, .removed = &history.removed, .is_plan = req->dry_run};
     enum gn_err err = check_can_rotate(n, &why);
     if (!err) {
         err = gn_key_history_load(&history, detail, n->dir.path);

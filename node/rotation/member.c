@@ -173,7 +173,8 @@ static enum gn_api_rotation_state check_sender(struct gn_rotation_member *m, con
     struct gn_id named;
     /* The id of a space is a public key too, and a ticket can name a space without the user's consent. */
     const struct gn_slice name = gn_names_of(m->config.names, peer);
-    if (name.len == 0 || !gn_names_find_peer(m->config.names, &named, name))
+    const bool is_named = name.len > 0 && gn_names_find_peer(m->config.names, &named, name);
+    if (!is_named && !m->config.is_fleet_owner(m->config.owner, peer))
         return GN_API_ROTATION_UNTRUSTED;
     enum gn_err err = gn_key_history_load(&history, why, m->dir);
     if (!err && (gn_key_set_has(&history.removed, peer) || gn_names_is_removed(m->config.names, peer) ||

@@ -16,7 +16,7 @@ struct gn_api_rotate_key {
     const struct gn_id *without; /* The peers to remove from the network. */
     size_t without_len;
     /* The peers that get the key. If one of them is not ready, the call fails and nothing changes. A dry run asks these
-     * peers in addition to all named peers. */
+     * peers in addition to all named peers and the members of this node's fleet. */
     const struct gn_id *recipients;
     size_t recipients_len;
     bool dry_run;
@@ -31,10 +31,10 @@ enum gn_api_rotation_state {
     GN_API_ROTATION_RESTART,     /* The member has saved the key, but is part of a program that must be restarted. */
     GN_API_ROTATION_REMOVED,     /* This rotation or an earlier one excludes the peer. */
     GN_API_ROTATION_UNKNOWN,     /* The peer has no name on this node, and is not among the recipients. */
-    GN_API_ROTATION_SKIPPED,     /* The peer has a name, but is not among the recipients. */
+    GN_API_ROTATION_SKIPPED,     /* The peer is named or in the fleet, but is not among the recipients. */
     GN_API_ROTATION_OFFLINE,     /* The member does not respond. */
     GN_API_ROTATION_UNSUPPORTED, /* The member runs a release that cannot rotate its key. */
-    GN_API_ROTATION_UNTRUSTED,   /* The member has no name for this node. */
+    GN_API_ROTATION_UNTRUSTED,   /* This node has no name on the member, and does not own its fleet. */
     GN_API_ROTATION_REFUSED,     /* The member knows this node as removed. */
     GN_API_ROTATION_BUSY,        /* The member takes part in another rotation. */
     GN_API_ROTATION_FAILED,      /* The member cannot save the key. */

@@ -2,6 +2,7 @@
 import http.client
 import json
 import os
+import re
 import socket
 import time
 from pathlib import Path
@@ -219,6 +220,58 @@ def a_ticket_from_before_a_rekey_does_not_replace_the_new_keys() -> None:
         wait_for("the write", lambda: owner.cli("kv", "get", "fleet/after").stdout == b"restart", 60)
         output(owner, "access", "remove", writer.id, "--yes")
         wait_for("the removed node to be unready", lambda: not is_ready(writer), 60)
+
+
+def the_owner_of_a_fleet_removes_a_node_and_delivers_a_new_network_key() -> None:
+    """The nodes have the settings of the playbook, and no names for each other."""
+    with Swarm() as swarm:
+        keys = create_secrets(swarm)
+
+        def member(index: int, right: str, **settings: object) -> Node:
+            return start(swarm, index, network="team", network_key=keys / "network.key", join_space=keys / f"{right}.ticket", **settings)
+
+        def plan(node: Node, *without: Node) -> dict[str, str]:
+            request = {"without": [other.id for other in without], "recipients": [], "dry_run": True}
+            return {m["id"]: m["state"] for m in node.json("POST", "/v1/network/rotate-key", request)["members"]}
+
+        owner = member(0, "owner", founders=3)
+        kept, lost = (member(index, "write", bootstrap=owner.address) for index in (1, 2))
+        guest = start(swarm, 3, network="team", network_key=keys / "network.key", bootstrap=owner.address)
+        wait_for("the new fleet", lambda: all(map(is_ready, (owner, kept, lost))), 100)
+        output(owner, "kv", "put", "fleet/key", "old", "--wait", "3", "--timeout", "50s")
+        output(owner, "share", __file__)
+        check(plan(owner) == {kept.id: "ready", lost.id: "ready", guest.id: "unknown"}, "only the members get the key")
+        request = {"without": [], "recipients": [owner.id, kept.id], "dry_run": True}
+        states = {m["id"]: m["state"] for m in lost.json("POST", "/v1/network/rotate-key", request)["members"]}
+        check(states[owner.id] == states[kept.id] == "untrusted", f"a writer can replace the key: {states}")
+        output(guest, "kv", "space", "join", (keys / "read.ticket").read_text())
+        check(plan(owner)[guest.id] == "untrusted", "a ticket outside of the settings lets its owner replace the key")
+        output(guest, "kv", "space", "leave", "fleet")
+        guest.stop()
+        output(owner, "kv", "space", "forget", "fleet", guest.id)
+
+        done = owner.cli("network", "rotate-key", "--without", lost.id, "--yes")
+        check(done.returncode == 6 and b"access remove" in done.stderr and f"NAME {kept.id}".encode() not in done.stderr, done)
+        check(plan(owner, lost)[kept.id] == "skipped", "the key goes to a member that may be the removed device")
+        removal = "access", "remove", lost.id, "--joined-before", "now", "--yes"
+        done = owner.cli(*removal)
+        check(done.returncode == 0 and b"remains   share" in done.stdout and b"by themselves" in done.stderr, done)
+        check(b"keeps the network key" in done.stderr and b"each of your other devices" not in done.stderr, done)
+        thief = member(4, "write", bootstrap=owner.address)
+        thief.cli("kv", "space", "join", f"{(keys / 'write.ticket').read_text().strip()},peer={owner.address}", "--timeout", "1s")
+        wait_for("the refusal of the old ticket", lambda: b"rekey" in thief.cli("kv", "space", "list").stdout, 20)
+        check(plan(owner)[thief.id] == "unknown", "the old ticket gets the network key under a new id")
+        done = owner.cli(*removal, "--rotate-key", "--force")  # The thief is a running peer that gets no key.
+        check(done.returncode == 0 and f"{kept.id}  has saved the new key".encode() in done.stdout, done)
+        rotated = Path(re.search(r"is saved in (\S+)\. ", done.stderr.decode())[1])
+        output(owner, "kv", "put", "fleet/key", "new", "--wait", "2", "--timeout", "50s")
+        for node in lost, thief:
+            check(node.cli("ping", owner.address, "--timeout", "1s").returncode != 0, "a removed node is still in the network")
+
+        (keys / "network.key").write_bytes(rotated.read_bytes())
+        kept.stop()
+        kept = member(1, "write", bootstrap=owner.address)
+        output(kept, "kv", "put", "fleet/key", "newest", "--wait", "2", "--timeout", "50s")
 
 
 @extended
@@ -490,4 +543,5 @@ if __name__ == "__main__":
          nodes_that_stop_together_deliver_a_file_to_the_member_that_stays, a_new_node_is_ready_without_a_file_that_the_fleet_has_lost,
          a_returning_node_is_ready_only_with_the_writes_that_it_missed, a_full_replica_stays_ready, an_owner_with_a_new_disk_forgets_a_dead_member_by_its_host_name,
          an_ephemeral_node_hands_over_its_conflicts, a_new_ticket_replaces_a_revoked_one_without_a_restart,
-         an_ephemeral_node_waits_for_a_member_that_it_has_never_met, every_founder_of_a_large_fleet_counts, another_network_requires_a_higher_generation)
+         an_ephemeral_node_waits_for_a_member_that_it_has_never_met, every_founder_of_a_large_fleet_counts, another_network_requires_a_higher_generation,
+         the_owner_of_a_fleet_removes_a_node_and_delivers_a_new_network_key)

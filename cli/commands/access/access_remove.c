@@ -9,6 +9,7 @@
 #include "cli/commands/access/rekey.h"
 #include "cli/commands/access/rotate_key.h"
 #include "cli/commands/common/prompt.h"
+#include "cli/commands/folder/folder_id.h"
 #include "cli/commands/folder/folder_names.h"
 
 #define REQUEST_TIMEOUT GN_MINUTES(5)
@@ -24,6 +25,12 @@ static size_t count_in_state(const json_t *items, const char *state)
     for (size_t i = 0; i < json_array_size(items); i++)
         count += has_state(json_array_get(items, i), state);
     return count;
+}
+
+/* A link in a private network works only with the network key, which a removal does not promise to replace. */
+static bool is_private_link(const json_t *step)
+{
+    return has_state(step, "needs-rotation") && strcmp(gn_cli_text(step, "basis"), "link") == 0;
 }
 
 /* ---- Printing ---- */
@@ -48,9 +55,10 @@ static void print_step(FILE *out, const json_t *step)
     gn_cli_describe_resource(resource, step);
     gn_cli_sanitize(detail, sizeof detail, gn_cli_text(step, "detail"));
     (void)fprintf(out, "  %-8s  %s: %s%s\n",
-                  needs_key || has_state(step, "impossible") ? "cannot"
-                  : is_plan                                  ? "will"
-                                                             : gn_cli_text(step, "state"),
+                  is_private_link(step)                        ? "remains"
+                  : needs_key || has_state(step, "impossible") ? "cannot"
+                  : is_plan                                    ? "will"
+                                                               : gn_cli_text(step, "state"),
                   resource, detail, needs_key ? ", until the network key is rotated" : "");
     print_indented_members(out, members, is_plan);
     for (size_t i = 0; i < json_array_size(holders); i++)
@@ -171,7 +179,8 @@ static int offer_rotation(struct gn_cli *cli, bool *rotates, const char *id, jso
     *rotates = code == GN_EXIT_DONE;
     if (is_requested || code != GN_EXIT_REFUSED)
         return code;
-    gn_cli_warn("the device keeps the network key. To replace the key, repeat the command with --rotate-key");
+    gn_cli_warn("the device keeps the network key, and can fetch the files whose links it has. To replace the key, "
+                "repeat the command with --rotate-key");
     return GN_EXIT_DONE;
 }
 
@@ -211,6 +220,29 @@ static void suggest_takeovers(struct gn_cli *cli, const json_t *steps)
     }
 }
 
+/* A paired device has its own records of the removed device. The nodes of a fleet have no names, and follow their
+ * owner. */
+static void advise_on_other_devices(struct gn_cli *cli, const json_t *report)
+{
+    json_auto_t *names = NULL;
+    const json_t *steps = json_object_get(report, "steps");
+    const char *peer = gn_cli_text(report, "peer");
+    bool has_rekey = false, has_paired_device = false;
+    for (size_t i = 0; i < json_array_size(steps); i++)
+        has_rekey |= json_array_size(json_object_get(json_array_get(steps, i), "members")) > 0;
+    (void)gn_cli_folder_get_list(cli, &names, "names");
+    for (size_t i = 0; i < json_array_size(names); i++)
+        has_paired_device |= strcmp(gn_cli_text(json_array_get(names, i), "kind"), "peer") == 0 &&
+                             strcmp(gn_cli_text(json_array_get(names, i), "id"), peer) != 0;
+    if (has_rekey && !has_paired_device && count_in_state(steps, "impossible") == 0)
+        gn_cli_say(cli,
+                   "The other members get the new keys by themselves. If another machine has granted access of its "
+                   "own, run 'ghostnet access remove %s' there",
+                   peer);
+    else
+        gn_cli_say(cli, "On each of your other devices, run 'ghostnet access remove %s'", peer);
+}
+
 static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
 {
     const json_t *steps = json_object_get(report, "steps");
@@ -237,16 +269,17 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
     if (json_array_size(steps) == 0)
         gn_cli_say(cli,
                    "If the device has joined through a member that is offline, see 'ghostnet help access remove'.");
-    gn_cli_say(cli,
-               "The device keeps the data that it already has. Secrets that this node has not seen it "
-               "use stay valid: see 'ghostnet access'.\nOn each of your other devices, run 'ghostnet access remove %s'",
-               gn_cli_text(report, "peer"));
+    gn_cli_say(cli, "The device keeps the data that it already has. Secrets that this node has not seen it "
+                    "use stay valid: see 'ghostnet access'.");
+    advise_on_other_devices(cli, report);
     suggest_takeovers(cli, steps);
     const int code = json_is_true(json_object_get(report, "network_key"))
                          ? offer_rotation(cli, &rotates, gn_cli_text(report, "peer"), keep)
                          : GN_EXIT_DONE;
     const size_t failed = count_in_state(steps, "failed");
-    const size_t left = count_in_state(steps, "impossible") + (rotates ? 0 : count_in_state(steps, "needs-rotation"));
+    size_t left = count_in_state(steps, "impossible");
+    for (size_t i = 0; i < json_array_size(steps) && !rotates; i++)
+        left += has_state(json_array_get(steps, i), "needs-rotation") && !is_private_link(json_array_get(steps, i));
     if (failed > 0)
         return gn_cli_fail(GN_EXIT_FAILED, "%zu step%s failed. Fix the cause, and repeat the command", failed,
                            gn_cli_plural((double)failed));
@@ -308,6 +341,7 @@ const struct gn_cli_command gn_cli_cmd_access_remove = {
             "Check the members that get the new keys, because a thief can join under a new id. The exit code is\n"
             "6 if the device keeps some access, such as to a folder that another node owns, and 1 if a step has\n"
             "failed. The command can be repeated at any time, and then performs the remaining steps.\n"
+            "The network key, and the links that work with that key, cause only a warning.\n"
             "If no reachable member knows PEER, use 'folder rekey' or 'kv space rekey' with --without ID --force.\n"
             "This node refuses PEER until you run 'ghostnet access readmit'. For example:\n"
             "  ghostnet access remove laptop",
