@@ -133,7 +133,7 @@ bool gn_answer_get_row(struct gn_answer_row *out, const struct gn_study *s, size
 bool gn_answer_get_limit(struct gn_answer_limit *out, const struct gn_study *s, size_t point, size_t metric)
 {
     const struct gn_study_point *p = &s->points[point];
-    const size_t group = metric / GN_CLI_SIM_FIGURES;
+    const size_t group = gn_study_group_of(metric);
     const char *setting = gn_study_figure(metric)->criterion;
     char name[GN_ANSWER_CELL_MAX];
 
@@ -197,16 +197,43 @@ static json_t *append_passing_points(json_t *text, const struct gn_study *s, siz
     return append_text(text, len > NAMED_MAX ? "; and the others that the table shows" : "", "");
 }
 
+/* Returns true if a run has failed. A run that the machine has ended, or has never started, says nothing about its
+ * settings. */
+static bool has_failed_run(const struct gn_study_point *p)
+{
+    const struct gn_study_counts c = gn_study_count(p, 1);
+
+    return c.aborted > 0 || c.complete > count_passed(p);
+}
+
+/* Returns why the first run that has died did so, or NULL. Skips the points that have failed, unless no run is
+ * complete. */
+static const char *find_cause(const struct gn_study *s, bool has_complete_run)
+{
+    for (const struct gn_study_point *p = s->points; p < s->points + s->len; p++) {
+        if (p->cause && !(has_complete_run && has_failed_run(p))) {
+            return json_string_value(p->cause);
+        }
+    }
+    return NULL;
+}
+
 json_t *gn_answer_sentence(const struct gn_study *s)
 {
     const size_t seeds = count_seeds(s), points = (size_t)gn_max(s->len, s->planned_len);
     const struct gn_study_counts counts = gn_study_count(s->points, s->len);
     char name[GN_STUDY_LABEL_MAX], all[48] = "the only seed";
-    size_t passing = 0;
+    const char *cause = find_cause(s, counts.complete > 0);
+    size_t passing = 0, failing = 0;
     json_t *text;
 
     for (size_t i = 0; i < s->len; i++) {
         passing += count_passed(&s->points[i]) == seeds;
+        failing += has_failed_run(&s->points[i]);
+    }
+    if (counts.complete == 0 || (points > 1U && passing == 0 && failing < points)) {
+        return json_sprintf("The sweep has no answer, because %zu of its %zu runs did not finish%s%s.",
+                            seeds * points - counts.complete, seeds * points, cause ? ": " : "", cause ? cause : "");
     }
     if (seeds != 1U) {
         (void)snprintf(all, sizeof all, "all %zu seeds", seeds);
@@ -226,6 +253,9 @@ json_t *gn_answer_sentence(const struct gn_study *s)
     const bool is_partial = counts.runs - counts.missing < seeds * points;
     const bool has_only_invariants = counts.complete > 0 && !gn_answer_has_criteria(s);
     text = append_text(text, ".", is_partial ? " Some runs are missing." : "");
+    if (cause) {
+        text = append_text(append_text(text, " Some runs did not finish: ", cause), ".", "");
+    }
     return append_text(text, has_only_invariants ? " Without [pass] criteria, only the invariants are checked." : "",
                        "");
 }

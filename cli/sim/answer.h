@@ -32,7 +32,8 @@ struct gn_answer_limit {
 };
 /* Fills `out`, and returns false if the point has no criterion for the metric. */
 bool gn_answer_get_limit(struct gn_answer_limit *out, const struct gn_study *s, size_t point, size_t metric);
-/* Returns a new JSON string that says which points pass in all seeds, or NULL if allocation fails. */
+/* Returns a new JSON string that says which points pass in all seeds, or why the runs give no answer. Returns NULL if
+ * allocation fails. */
 json_t *gn_answer_sentence(const struct gn_study *s);
 
 #endif

@@ -10,8 +10,9 @@
 
 /* The width of a picture, and the edges of its plotting area. The legend is below that area. */
 #define WIDTH 560.0
+#define NARROW_WIDTH 300.0
 #define LEFT 76.0
-#define RIGHT 540.0
+#define RIGHT_MARGIN 20.0
 #define TOP 12.0
 #define BOTTOM 280.0
 #define LEGEND 338.0
@@ -20,6 +21,7 @@
 #define PADDING 16.0 /* The distance between the data and the edges. */
 
 #define STEPS_MAX 6.0
+#define NARROW_STEPS_MAX 5.0 /* The steps of the x axis in a narrow picture. */
 #define LOG_RATIO \
     50.0 /* An axis is logarithmic if its largest value is at least this many times its smallest value. \
           */
@@ -29,8 +31,12 @@
 static const char *join_label(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, size_t metric,
                               const char *separator)
 {
-    const size_t group = metric / GN_CLI_SIM_FIGURES;
+    const size_t group = gn_study_group_of(metric);
 
+    if (metric >= GN_STUDY_FIRST_COUNTER) {
+        (void)snprintf(out, GN_PLOT_NAME_MAX, "counter %.31s", s->counters[metric - GN_STUDY_FIRST_COUNTER]);
+        return out;
+    }
     (void)snprintf(out, GN_PLOT_NAME_MAX, "%.31s%s%s", group > 0 ? s->groups[group - 1U] : "",
                    group > 0 ? separator : "", gn_study_figure(metric)->label);
     return out;
@@ -303,6 +309,8 @@ struct picture {
     FILE *file;
     const struct gn_study *study;
     struct gn_plot plot;
+    double width, right; /* The right edges of the picture and of its plotting area. */
+    double indent;       /* The left edge of the legend. */
     struct axis x, y;
     struct common_words words;
     size_t order[GN_STUDY_POINTS_MAX];  /* The points, sorted by the first varied setting. */
@@ -345,14 +353,27 @@ static void put_tick(const struct picture *p, const struct axis *a, double value
         put_line(p->file, at, TOP, at, BOTTOM, "class=\"grid\" stroke=\"#ddd\"");
         put_text(p->file, at, BOTTOM + 17, "middle", label);
     } else {
-        put_line(p->file, LEFT, at, RIGHT, at, "class=\"grid\" stroke=\"#ddd\"");
+        put_line(p->file, LEFT, at, p->right, at, "class=\"grid\" stroke=\"#ddd\"");
         put_text(p->file, LEFT - 6, at + 4, "end", label);
     }
 }
 
+/* Writes a number without an exponent, such as 0.00002, 52000 or 10.4M. */
+static void format_tick(char *out, size_t cap, double value)
+{
+    static const char *const prefixes[] = {"", "k", "M", "G", "T", "P"};
+    size_t power = 0;
+
+    for (const bool is_long = value >= 1e6; is_long && value >= 1e3 && power + 1U < GN_ARRAY_LEN(prefixes); power++) {
+        value /= 1e3;
+    }
+    (void)snprintf(out, cap, value > 0 && value < 1e-4 ? "%.6f%s" : "%.7g%s", value, prefixes[power]);
+}
+
 static void put_metric_ticks(const struct picture *p, const struct axis *a)
 {
-    const double span = a->high - a->low, step = round_up(span / STEPS_MAX);
+    const double steps = a == &p->x && p->width < WIDTH ? NARROW_STEPS_MAX : STEPS_MAX;
+    const double span = a->high - a->low, step = round_up(span / steps);
     const bool is_flat = span <= a->high * 1e-7 + 1e-6;
     double value = is_flat     ? a->low
                    : a->is_log ? round_up(a->low)
@@ -360,7 +381,7 @@ static void put_metric_ticks(const struct picture *p, const struct axis *a)
     char label[32];
 
     while (a->has_data && value <= a->high * (1 + 1e-9)) {
-        (void)snprintf(label, sizeof label, "%.7g", value);
+        format_tick(label, sizeof label, value);
         put_tick(p, a, value, label);
         if (is_flat) {
             return;
@@ -369,19 +390,31 @@ static void put_metric_ticks(const struct picture *p, const struct axis *a)
     }
 }
 
-/* Labels the values of the setting, and omits the labels that would overlap. */
+/* Writes the label of the point at position `rank` on the x axis, and returns half of the label's width. */
+static double format_setting(char out[GN_STUDY_LABEL_MAX], const struct picture *p, size_t rank)
+{
+    if (p->x.numbered > 0) {
+        (void)snprintf(out, GN_STUDY_LABEL_MAX, "%g", p->x.of[p->order[rank]].mean + 1);
+    } else {
+        (void)short_value(out, p->study, p->words, p->order[rank]);
+    }
+    return (double)(strlen(out) + 1U) * LETTER_WIDTH / 2;
+}
+
+/* Labels the first and the last value of the setting, and those between them whose labels do not overlap. */
 static void put_setting_ticks(const struct picture *p)
 {
+    char label[GN_STUDY_LABEL_MAX];
+    const size_t last = p->study->len - 1U;
+    const double free_until = position_of(&p->x, p->x.of[p->order[last]].mean) - format_setting(label, p, last);
     double free_from = 0;
 
-    for (size_t i = 0; i < p->study->len; i++) {
-        char number[24], text[GN_STUDY_LABEL_MAX];
-        (void)snprintf(number, sizeof number, "%g", p->x.of[p->order[i]].mean + 1);
-        const char *label = p->x.numbered > 0 ? number : short_value(text, p->study, p->words, p->order[i]);
-        double value = p->x.of[p->order[i]].mean, half = (double)(strlen(label) + 1U) * LETTER_WIDTH / 2;
-        if (i == 0 || position_of(&p->x, value) - half >= free_from) {
+    for (size_t i = 0; i <= last; i++) {
+        const double value = p->x.of[p->order[i]].mean, at = position_of(&p->x, value),
+                     half = format_setting(label, p, i);
+        if (i == 0 || (at - half >= free_from && (i == last || at + half <= free_until))) {
             put_tick(p, &p->x, value, label);
-            free_from = position_of(&p->x, value) + half;
+            free_from = at + half;
         }
     }
 }
@@ -394,7 +427,7 @@ static void put_category_names(const struct picture *p, double y)
     for (size_t i = 0, listed = 0; i < p->study->len && listed < p->x.numbered; i++) {
         if ((size_t)p->x.of[i].mean == listed) {
             (void)snprintf(text, sizeof text, "%zu: %s", listed + 1U, first_value(p->study, i));
-            put_text(p->file, LEFT, y + LINE_HEIGHT * (double)listed++, "start", text);
+            put_text(p->file, p->indent, y + LINE_HEIGHT * (double)listed++, "start", text);
         }
     }
 }
@@ -410,18 +443,18 @@ static void put_axes(const struct picture *p, const char *setting)
         put_metric_ticks(p, &p->x);
     }
     (void)fprintf(p->file, "<path class=\"axis\" d=\"M%g,%gV%gH%g\" fill=\"none\" stroke=\"#222\"/>\n", LEFT, TOP,
-                  BOTTOM, RIGHT);
+                  BOTTOM, p->right);
     (void)snprintf(text, sizeof text, "%s%s",
                    p->plot.x == GN_PLOT_SETTING ? setting : gn_plot_title(title, p->study, p->plot.x),
                    p->x.is_log ? ", logarithmic" : "");
-    put_text(p->file, (LEFT + RIGHT) / 2, BOTTOM + 36, "middle", text);
+    put_text(p->file, (p->indent + p->right) / 2, BOTTOM + 36, "middle", text);
     (void)snprintf(text, sizeof text, "%s%s", gn_plot_title(title, p->study, p->plot.y),
                    p->y.is_log ? ", logarithmic" : "");
     (void)fputs("<g transform=\"rotate(-90)\">", p->file);
     put_text(p->file, -(TOP + BOTTOM) / 2, 16, "middle", text);
     (void)fputs("</g>\n", p->file);
     if (!p->x.has_data || !p->y.has_data) {
-        put_text(p->file, (LEFT + RIGHT) / 2, (TOP + BOTTOM) / 2, "middle", "not measured");
+        put_text(p->file, (LEFT + p->right) / 2, (TOP + BOTTOM) / 2, "middle", "not measured");
     }
 }
 
@@ -454,11 +487,11 @@ static void put_limits(const struct picture *p, double y)
         const struct limit_line *l = &p->limits[i];
         const char *unit = gn_study_figure(l->metric)->unit;
         const double at = position_of(&p->y, l->limit.value), row = y + LINE_HEIGHT * (double)i;
-        put_line(p->file, LEFT, at, RIGHT, at, style);
-        put_line(p->file, LEFT, row - 4, LEFT + 30, row - 4, style);
+        put_line(p->file, LEFT, at, p->right, at, style);
+        put_line(p->file, p->indent, row - 4, p->indent + 30, row - 4, style);
         (void)snprintf(text, sizeof text, "Required for %s: at %s %.10g%s%s", gn_plot_group(p->study, l->metric),
                        l->limit.is_minimum ? "least" : "most", l->limit.value, unit[0] == '%' ? "" : " ", unit);
-        put_text(p->file, LEFT + 38, row, "start", text);
+        put_text(p->file, p->indent + 38, row, "start", text);
     }
 }
 
@@ -490,7 +523,7 @@ static void put_dot_label(const struct picture *p, struct label_box *last, size_
     char label[GN_STUDY_LABEL_MAX];
     const double width = (double)strlen(short_value(label, p->study, p->words, point)) * LETTER_WIDTH + 5;
     const bool fits_left = x - width >= LEFT;
-    const double left = fits_left ? x - width : x + width <= WIDTH ? x : LEFT;
+    const double left = fits_left ? x - width : x + width <= p->width ? x : LEFT;
     if (left >= last->right || left + width <= last->left || y >= last->y + LINE_HEIGHT || y <= last->y - LINE_HEIGHT) {
         put_text(p->file, fits_left ? x - 5 : left + 5, y - 6, fits_left ? "end" : "start", label);
         *last = (struct label_box){.left = left, .right = left + width, .y = y};
@@ -504,8 +537,8 @@ static void put_legend_entry(const struct picture *p, size_t line, const char *s
     char label[GN_STUDY_LABEL_MAX + GN_POPULATION_NAME_MAX + 2U];
 
     (void)snprintf(label, sizeof label, "%s%s%s", group, group[0] && settings[0] ? ", " : "", settings);
-    put_line(p->file, LEFT, y - 4, LEFT + 30, y - 4, style);
-    put_text(p->file, LEFT + 38, y, "start", label);
+    put_line(p->file, p->indent, y - 4, p->indent + 30, y - 4, style);
+    put_text(p->file, p->indent + 38, y, "start", label);
 }
 
 /* Draws one line with its dots and its entry in the legend. The dashes distinguish the lines on paper. */
@@ -649,13 +682,17 @@ static bool has_any_cross(const struct picture *p)
     return found;
 }
 
-void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot)
+void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot, enum gn_plot_size size)
 {
+    const double width = size == GN_PLOT_WIDE ? WIDTH : NARROW_WIDTH;
     struct picture p = {.file = file,
                         .study = s,
                         .plot = plot,
+                        .width = width,
+                        .right = width - RIGHT_MARGIN,
+                        .indent = size == GN_PLOT_WIDE ? LEFT : 0,
                         .words = find_common_words(s),
-                        .x = {.from = LEFT + PADDING, .to = RIGHT - PADDING},
+                        .x = {.from = LEFT + PADDING, .to = width - RIGHT_MARGIN - PADDING},
                         .y = {.from = BOTTOM - PADDING, .to = TOP + PADDING}};
     const struct gn_study_counts counts = gn_study_count(s->points, s->len);
     const bool has_labels = plot.x != GN_PLOT_SETTING && s->varied_len > 0;
@@ -676,26 +713,27 @@ void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%g\" height=\"%g\" viewBox=\"0 0 %g %g\" role=\"img\" "
         "font-family=\"sans-serif\" font-size=\"12\" fill=\"#222\">\n<title>%s</title>"
         "<rect width=\"100%%\" height=\"100%%\" fill=\"#fff\"/>\n",
-        WIDTH, height, WIDTH, height, gn_plot_label(text, s, plot.y));
+        width, height, width, height, gn_plot_label(text, s, plot.y));
     put_axes(&p, setting);
     put_category_names(&p, names);
     put_limits(&p, limits);
     put_all_series(&p);
     if (has_labels) {
         (void)snprintf(text, sizeof text, "Labels show %s", setting);
-        put_text(file, LEFT, names, "start", text);
+        put_text(file, p.indent, names, "start", text);
     }
-    put_text(file, LEFT, notes, "start",
+    put_text(file, p.indent, notes, "start",
              counts.complete > s->len ? "Means with 95% confidence intervals"
                                       : "Too few runs for confidence intervals");
     if (has_crosses) {
         (void)snprintf(text, sizeof text, "Of %zu runs, %zu failed and %zu are missing", counts.runs, counts.failed,
                        counts.missing);
         if (p.limits_len > 0 && counts.complete == counts.runs) {
-            (void)snprintf(text, sizeof text, "At least one seed has missed the requirement");
+            (void)snprintf(text, sizeof text, "%s seed has missed the requirement",
+                           size == GN_PLOT_WIDE ? "At least one" : "A");
         }
-        put_cross(file, LEFT + 15, notes + LINE_HEIGHT - 4);
-        put_text(file, LEFT + 38, notes + LINE_HEIGHT, "start", text);
+        put_cross(file, p.indent + 15, notes + LINE_HEIGHT - 4);
+        put_text(file, p.indent + 38, notes + LINE_HEIGHT, "start", text);
     }
     (void)fputs("</svg>\n", file);
 }

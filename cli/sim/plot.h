@@ -32,7 +32,8 @@ const char *gn_plot_name(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, s
 const char *gn_plot_label(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, size_t metric);
 /* Writes a metric's label with its unit, such as "traffic per node (B/s)", and returns `out`. */
 const char *gn_plot_title(char out[GN_PLOT_NAME_MAX], const struct gn_study *s, size_t metric);
+enum gn_plot_size { GN_PLOT_WIDE, GN_PLOT_NARROW }; /* A narrow picture fits a phone without shrinking its text. */
 /* The picture has its own colours, and classes with which the report's style sheet replaces those colours. */
-void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot);
+void gn_plot_write_svg(FILE *file, const struct gn_study *s, struct gn_plot plot, enum gn_plot_size size);
 
 #endif

@@ -16,6 +16,7 @@
 #define WINDOW 4096U                   /* At most this many runs start before the oldest of them has ended. */
 #define ONLY_PLAN (UINT64_C(1) << 63U) /* Marks the number of a child that only writes the plan of its run. */
 #define SHARDS_MAX 1000000U
+#define ERROR_MAX 400U
 
 struct runner {
     const struct gn_runner_options *o;
@@ -157,15 +158,15 @@ static void interrupt_runs(struct runner *r)
     }
 }
 
-/* Prints the last non-empty line of a child's stderr. */
-static void print_child_error(const struct gn_cli_sim_result *result, const char *text)
+/* Returns the last non-empty line of a child's stderr, or the run's outcome if there is none. */
+static struct gn_slice find_child_error(const struct gn_cli_sim_result *result, const char *text)
 {
     struct gn_slice rest = gn_slice_str(text), last = gn_slice_str(result->outcome), line;
 
     while (gn_text_piece(&line, &rest, '\n')) {
         last = line.len > 0 ? line : last;
     }
-    (void)fprintf(stderr, "seed %" PRIu64 ": %.*s\n", result->seed, (int)last.len, (const char *)last.data);
+    return last;
 }
 
 /* Determines the outcome from the child's exit status and from its output `doc`, and records the outcome in `doc`.
@@ -224,8 +225,14 @@ static int finish_run(struct runner *r, const struct gn_child_end *end)
     }
     int code = -1;
     if (gn_cli_sim_has_failed(&result)) {
+        const struct gn_slice error = find_child_error(&result, end->err);
         if (!r->o->hides_unmet || result.state == GN_CLI_SIM_DIED || result.values[GN_CLI_SIM_VIOLATED] > 0) {
-            print_child_error(&result, end->err);
+            (void)fprintf(stderr, "seed %" PRIu64 ": %.*s\n", result.seed, (int)error.len, (const char *)error.data);
+        }
+        if (!printed && !end->killed) { /* The message is all that a run without a result leaves for the report. */
+            char text[ERROR_MAX];
+            (void)snprintf(text, sizeof text, "%.*s", (int)error.len, (const char *)error.data);
+            (void)json_object_set_new(doc, "error", gn_json_text(text));
         }
         code = g->has_plans ? keep_plan(r, run, doc) : -1;
     }

@@ -81,6 +81,8 @@ struct gn_cli_sim_result {
     /* The criteria of a complete run, in the order of the field "pass". Only a study sets this field, and owns it. */
     struct gn_cli_sim_criterion *criteria;
     size_t criteria_len;
+    /* The values of the study's counters in a complete run of whole nodes, or NULL. The study owns them. */
+    double *counters;
 };
 
 static inline bool gn_cli_sim_is_complete(const struct gn_cli_sim_result *r)

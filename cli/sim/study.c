@@ -12,12 +12,15 @@
 
 #define RESULTS_MAX 16000000U               /* The limit applies to each point. */
 #define RESULT_LINE_MAX ((size_t)16 << 20U) /* A JSON report is also a result. */
+#define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
+#define ERROR_PREFIX "ghostnet: "
 
 static void free_result(struct gn_cli_sim_result *r)
 {
     free(r->json);
     free(r->groups);
     free(r->criteria);
+    free(r->counters);
     json_decref(r->warnings);
 }
 
@@ -33,6 +36,7 @@ void gn_study_fini(struct gn_study *s)
         json_decref(p->settings);
         json_decref(p->criteria);
         json_decref(p->printed_warnings);
+        json_decref(p->cause);
     }
     gn_alloc_free(gn_alloc_default(), s->points);
     *s = (struct gn_study){0};
@@ -156,6 +160,36 @@ static bool add_criteria(struct gn_study_point *p, struct gn_cli_sim_result *r, 
     return r->criteria != NULL;
 }
 
+/* Keeps the counters of a complete run of whole nodes. A counter that the run has never increased is 0. The names are
+ * checked, because they become parts of tables and pages. Returns false if allocation fails. */
+static bool add_counters(struct gn_study *s, struct gn_cli_sim_result *r, json_t *counters)
+{
+    r->counters = r->is_whole ? calloc(GN_STUDY_COUNTERS_MAX, sizeof *r->counters) : NULL;
+    for (void *at = json_object_iter(counters); r->counters && at; at = json_object_iter_next(counters, at)) {
+        const char *name = json_object_iter_key(at);
+        const size_t len = strspn(name, NAME_CHARACTERS);
+        size_t i = 0;
+        while (i < s->counters_len && strcmp(s->counters[i], name) != 0) {
+            i++;
+        }
+        if (i < GN_STUDY_COUNTERS_MAX && len < sizeof s->counters[i] && name[len] == '\0') {
+            memcpy(s->counters[i], name, len);
+            s->counters_len += i == s->counters_len;
+            r->counters[i] = json_number_value(json_object_iter_value(at));
+        }
+    }
+    return r->counters || !r->is_whole;
+}
+
+static json_t *cause_of(const struct gn_cli_sim_result *r, const json_t *doc)
+{
+    const json_t *failure = json_array_get(json_object_get(json_object_get(doc, "invariants"), "failures"), 0);
+    const char *error = gn_cli_sim_text_at(doc, "error");
+
+    error += strncmp(error, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0 ? strlen(ERROR_PREFIX) : 0;
+    return gn_json_text(error[0] ? error : r->is_aborted && failure ? gn_cli_sim_text_at(failure, "text") : r->outcome);
+}
+
 int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
 {
     static const char *const shared[] = {"scenario", "build",     "nodes",        "duration_s",
@@ -189,7 +223,9 @@ int gn_study_add(struct gn_study *s, size_t point, const json_t *doc)
     json_t *warnings = json_object_get(doc, "warnings");
     r->warnings = json_array_size(warnings) > 0 ? json_incref(warnings) : NULL;
     r->json = s->keeps_json ? json_dumps(doc, GN_JSON_PRINTED) : NULL;
-    if ((s->keeps_json && !r->json) || !add_criteria(p, r, json_object_get(doc, "pass"))) {
+    p->cause = p->cause || r->state != GN_CLI_SIM_DIED ? p->cause : cause_of(r, doc);
+    if ((s->keeps_json && !r->json) || !add_criteria(p, r, json_object_get(doc, "pass")) ||
+        !add_counters(s, r, json_object_get(json_object_get(doc, "workload"), "counters"))) {
         return gn_cli_fail(GN_EXIT_FAILED, "out of memory after %zu results", p->len);
     }
     return add_group_metrics(s, r, json_object_get(doc, "groups"));
@@ -361,10 +397,21 @@ struct gn_study_counts gn_study_count(const struct gn_study_point *points, size_
     return c;
 }
 
+const struct gn_cli_sim_figure *gn_study_figure(size_t metric)
+{
+    static const struct gn_cli_sim_figure counter = {.unit = "", .better = GN_CLI_SIM_NONE};
+
+    return metric < GN_STUDY_FIRST_COUNTER ? &gn_cli_sim_figures[metric % GN_CLI_SIM_FIGURES] : &counter;
+}
+
 bool gn_study_get(const struct gn_cli_sim_result *r, double *out, size_t metric)
 {
     const size_t group = metric / GN_CLI_SIM_FIGURES, figure = metric % GN_CLI_SIM_FIGURES;
 
+    if (metric >= GN_STUDY_FIRST_COUNTER) {
+        *out = r->counters ? r->counters[metric - GN_STUDY_FIRST_COUNTER] : 0;
+        return r->counters != NULL;
+    }
     if (group > r->groups_len) {
         return false;
     }

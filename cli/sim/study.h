@@ -10,6 +10,7 @@
 #define GN_STUDY_POINTS_MAX 1024U
 #define GN_STUDY_VARIED_MAX 10U /* Each varied setting at least doubles the number of points. */
 #define GN_STUDY_LABEL_MAX 1024U
+#define GN_STUDY_COUNTERS_MAX 64U /* The tables omit further counters. */
 
 struct gn_study_point {
     json_t *set;      /* The arguments of --set, as an array of NAME=VALUE strings. */
@@ -17,6 +18,7 @@ struct gn_study_point {
     json_t
         *criteria; /* The field "pass" of the first complete result, which has the names and the limits. May be NULL. */
     json_t *printed_warnings; /* The array of the warnings that were printed before the runs, or NULL. */
+    json_t *cause;            /* The string that says why the first run that has died did so, or NULL. */
     struct gn_cli_sim_result *runs;
     size_t len, cap;
     uint64_t first_seed, last_seed; /* The range of seeds that the sweeps of these results were to run. */
@@ -33,17 +35,24 @@ struct gn_study {
     size_t varied_len;
     char groups[GN_POPULATION_MAX][GN_POPULATION_NAME_MAX]; /* The names of the groups of nodes in the results. */
     size_t groups_len;
+    /* The names of the counters of the user's program. */
+    char counters[GN_STUDY_COUNTERS_MAX][32];
+    size_t counters_len;
 };
 
-/* The metrics of a study are numbered: first gn_cli_sim_figures for the whole network, and then for each group. */
-#define GN_STUDY_METRICS_MAX ((GN_POPULATION_MAX + 1U) * GN_CLI_SIM_FIGURES)
+/* The metrics of a study are numbered: first gn_cli_sim_figures for the whole network, and then for each group.
+ * The counters have the numbers from GN_STUDY_FIRST_COUNTER on, and gn_study_metrics does not count them. */
+#define GN_STUDY_FIRST_COUNTER ((size_t)(GN_POPULATION_MAX + 1U) * GN_CLI_SIM_FIGURES)
+#define GN_STUDY_METRICS_MAX (GN_STUDY_FIRST_COUNTER + GN_STUDY_COUNTERS_MAX)
 static inline size_t gn_study_metrics(const struct gn_study *s)
 {
     return (s->groups_len + 1U) * GN_CLI_SIM_FIGURES;
 }
-static inline const struct gn_cli_sim_figure *gn_study_figure(size_t metric)
+const struct gn_cli_sim_figure *gn_study_figure(size_t metric);
+/* Returns the index of a metric's group plus 1, or 0 for a metric of the whole network. */
+static inline size_t gn_study_group_of(size_t metric)
 {
-    return &gn_cli_sim_figures[metric % GN_CLI_SIM_FIGURES];
+    return metric < GN_STUDY_FIRST_COUNTER ? metric / GN_CLI_SIM_FIGURES : 0;
 }
 /* Stores the value of a metric in one run. Returns false if the run did not measure that metric. */
 bool gn_study_get(const struct gn_cli_sim_result *r, double *out, size_t metric);

@@ -140,7 +140,8 @@ static void put_card(FILE *file, const struct gn_study *s, struct gn_plot plot, 
         (void)fprintf(file, " against %s", gn_plot_title(title, s, plot.x));
     }
     (void)fputs("</h3></figcaption>\n<div class=\"picture\" tabindex=\"0\" role=\"group\" aria-label=\"Plot\">", file);
-    gn_plot_write_svg(file, s, plot);
+    gn_plot_write_svg(file, s, plot, GN_PLOT_WIDE);
+    gn_plot_write_svg(file, s, plot, GN_PLOT_NARROW); /* The style sheet shows one of the two. */
     (void)fputs("</div>", file);
     put_values(file, s, metrics, len);
     (void)fputs("</figure>\n", file);
@@ -222,11 +223,37 @@ static void put_constants(FILE *file, const struct gn_study *s)
         const size_t len = gn_plot_list_lines(metrics, s, figure);
         const bool is_plotted = needs_plot(s, metrics, len);
         for (size_t m = 0; !is_plotted && m < len && is_constant(&value, s, metrics[m]); m++) {
-            (void)fprintf(file, "%s\n<tr><th>%s<td>%.10g", start, gn_plot_title(title, s, metrics[m]), value);
+            (void)fprintf(file, "%s\n<tr><th>%s<td>%.*g", start, gn_plot_title(title, s, metrics[m]),
+                          value < 1e10 ? 10 : 16, value);
             start = "";
         }
     }
     (void)fputs(start[0] ? "" : TABLE_END "</div></section>\n", file);
+}
+
+static void put_counters(FILE *file, const struct gn_study *s)
+{
+    if (s->counters_len == 0) {
+        return;
+    }
+    (void)fputs("<section id=\"counters\"><h2>Counters of the program</h2><div class=\"card wide\">"
+                "<p>The mean of each counter's total over all machines.</p>" TABLE_START("Counters") "<th>settings",
+                file);
+    for (size_t c = 0; c < s->counters_len; c++) {
+        put_between(file, "<th>", s->counters[c], "");
+    }
+    (void)fputs("<tbody>", file);
+    for (size_t i = 0; i < s->len; i++) {
+        put_row_start(file, s, i);
+        for (size_t c = 0; c < s->counters_len; c++) {
+            const struct gn_cli_sim_samples x = gn_study_samples(&s->points[i], GN_STUDY_FIRST_COUNTER + c);
+            (void)fprintf(file, x.len > 0 ? "<td>%.2f" : "<td>not measured", x.mean);
+            if (x.len > 1U) {
+                (void)fprintf(file, " &plusmn; %.2f", gn_cli_sim_margin(&x, GN_CLI_SIM_95));
+            }
+        }
+    }
+    (void)fputs(TABLE_END "</div></section>\n", file);
 }
 
 /* ---- The page ---- */
@@ -266,6 +293,7 @@ void gn_study_page_write(FILE *file, const struct gn_study *s, const struct gn_p
     (void)fputs("<main>\n", file);
     put_answer(file, s);
     put_warnings(file, s);
+    put_counters(file, s);
     put_plots(file, s, plots, len);
     put_constants(file, s);
     put_points(file, s);

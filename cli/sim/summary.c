@@ -13,6 +13,7 @@
 #include "cli/sim/study_page.h"
 
 #define CELL_MAX 64U
+#define LABEL_WIDTH 20U
 #define METRICS_PER_TABLE 3U
 
 /* ---- Tables on the terminal ---- */
@@ -63,26 +64,39 @@ static int by_number(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* Returns the width that the names of the groups add to a label. */
-static int width_of_groups(const struct gn_study *s)
+/* Returns the width that the names of the groups and of the counters add to a label. */
+static int width_of_names(const struct gn_study *s)
 {
+    char label[GN_PLOT_NAME_MAX];
     size_t width = 0;
 
     for (size_t i = 0; i < s->groups_len; i++) {
         width = strlen(s->groups[i]) + 2U > width ? strlen(s->groups[i]) + 2U : width;
     }
+    for (size_t i = 0; i < s->counters_len; i++) {
+        const size_t len = strlen(gn_plot_label(label, s, GN_STUDY_FIRST_COUNTER + i));
+        width = len > LABEL_WIDTH + width ? len - LABEL_WIDTH : width;
+    }
     return (int)width;
+}
+
+/* Returns the metric after `metric`. The counters follow the last group, and GN_STUDY_METRICS_MAX follows them. */
+static size_t next_metric(const struct gn_study *s, size_t metric)
+{
+    const size_t next = metric + 1U == gn_study_metrics(s) ? GN_STUDY_FIRST_COUNTER : metric + 1U;
+
+    return next == GN_STUDY_FIRST_COUNTER + s->counters_len ? GN_STUDY_METRICS_MAX : next;
 }
 
 void gn_summary_print_ranges(const struct gn_study *s, const struct gn_study_point *p)
 {
     double *values = calloc(p->len + 1U, sizeof *values);
-    const int width = 20 + width_of_groups(s);
+    const int width = (int)LABEL_WIDTH + width_of_names(s);
     char label[GN_PLOT_NAME_MAX];
 
     (void)printf("%-*s %10s %10s %10s  over %zu seeds\n", width, "", "min", "median", "max",
                  gn_study_count(p, 1).complete);
-    for (size_t m = 0; values && m < gn_study_metrics(s); m++) {
+    for (size_t m = 0; values && m < GN_STUDY_METRICS_MAX; m = next_metric(s, m)) {
         size_t len = 0;
         for (size_t i = 0; i < p->len; i++) {
             len += gn_study_get(&p->runs[i], &values[len], m);
@@ -131,6 +145,9 @@ static size_t list_metrics(size_t out[GN_STUDY_METRICS_MAX], const struct gn_stu
                 out[len++] = m;
             }
         }
+    }
+    for (size_t i = 0; i < s->counters_len; i++) {
+        out[len++] = GN_STUDY_FIRST_COUNTER + i;
     }
     return len;
 }
@@ -206,7 +223,7 @@ void gn_summary_print_means(const struct gn_study *s)
 {
     size_t metrics[GN_STUDY_METRICS_MAX], len = list_metrics(metrics, s, false);
     char title[GN_PLOT_NAME_MAX];
-    const int width = 24 + width_of_groups(s);
+    const int width = 24 + width_of_names(s);
 
     for (size_t first = 0; first < len; first += METRICS_PER_TABLE) {
         size_t end = first + METRICS_PER_TABLE < len ? first + METRICS_PER_TABLE : len;
@@ -460,7 +477,7 @@ static int save_plot(const struct gn_summary_files *f, const struct gn_study *s,
     }
     int code = gn_cli_sim_open_output(&to, path);
     if (code < 0) {
-        gn_plot_write_svg(to.file, s, plot);
+        gn_plot_write_svg(to.file, s, plot, GN_PLOT_WIDE);
         code = finish_file(f, &to);
     }
     return code;

@@ -31,6 +31,7 @@ function look() {
   const figures = all("figure").map((figure) => ({
     id: figure.id, title: text(figure.querySelector("h3")),
     tables: all("table", figure).map((table) => all("tr", table).map((row) => [...row.cells].map(text))),
+    labels: all("svg text", figure).map(text), bands: all("rect.fault, rect.moment", figure).map(text),
     lines: all("path.line", figure).map((path) => path.getAttribute("d")),
   }));
   const charts = all("svg").map((svg) => {
@@ -44,7 +45,8 @@ function look() {
       outside: [...points, ...boxes].filter((n) => !(n >= -1 && n <= Math.max(width, height) + 1)).map(String) };
   });
   const coloured = (style) => all(`.${style}`).map(text);
-  return { verdicts: all(".verdict").map(text), red: coloured("no"), green: coloured("yes"), text: all("body > :not(script, noscript)").map(text).join(" "), title: document.title, sections: all("section").map((s) => s.id), figures, charts,
+  return { header: all("header").map(text).join(), tiles: all(".tile").map((tile) => all("dt, strong, span", tile).map(text)),
+    verdicts: all(".verdict").map(text), red: coloured("no"), green: coloured("yes"), text: all("body > :not(script, noscript)").map(text).join(" "), title: document.title, sections: all("section").map((s) => s.id), figures, charts,
     ids: all("[id]").map((e) => e.id), scripts: all("script").length, unread: all(".scroll").filter((s) => !s.getAttribute("aria-label")).length };
 }
 
@@ -57,8 +59,15 @@ async function seeOnPhone(page, seen) {
   await shoot(page, "desktop");
   await page.setViewportSize({ width: 360, height: 740 });
   seen.tooWide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-  seen.smallestLabel = await page.evaluate(() => Math.min(...[...document.querySelectorAll("svg text")].map((label) =>
-    parseFloat(getComputedStyle(label).fontSize) * label.ownerSVGElement.getScreenCTM().a)));
+  Object.assign(seen, await page.evaluate(async () => {
+    await new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
+    const labels = [...document.querySelectorAll("svg text")].filter((label) => label.getBoundingClientRect().width > 0);
+    const isOnScreen = (label, { left, right } = label.getBoundingClientRect()) =>
+      left >= 0 && right <= (label.closest(".scroll, .picture") ?? document.body).getBoundingClientRect().right + 1;
+    return { smallestLabel: Math.min(...labels.map((label) => parseFloat(getComputedStyle(label).fontSize) * label.ownerSVGElement.getScreenCTM().a)),
+      onPhone: labels.filter((label) => isOnScreen(label)).map((label) => label.textContent),
+      offPhone: labels.filter((label) => !isOnScreen(label)).map((label) => label.textContent) };
+  }));
   for (const colorScheme of ["light", "dark"]) {
     await page.emulateMedia({ colorScheme });
     seen.colours.push(await page.evaluate(() => getComputedStyle(document.body).backgroundColor));

@@ -275,8 +275,8 @@ run = sim("sweep", "lookup", "--nodes", "20", "--duration", "1m", "--seeds", "1"
 answer = "2 of 4 combinations pass in the only seed: overlay.alpha = 2, pass.lookup_p95 = 9s; overlay.alpha = 3, pass.lookup_p95 = 9s."
 seen = browser.see("sweep.html")
 check(run.stdout.startswith(answer) and (not seen or answer in seen["text"]), f"sweep: the passing combinations are named {run.stdout[:200]!r}")
-check(not seen or not seen["problems"] and seen["tooWide"] <= 0 and seen["smallestLabel"] >= 12,
-      f"sweep: the labels are legible on a phone {seen and seen['smallestLabel']}")
+check(not seen or not seen["problems"] and seen["tooWide"] <= 0 and seen["smallestLabel"] >= 12 and not seen["offPhone"],
+      f"sweep: the labels are legible on a phone {seen and (seen['smallestLabel'], seen['offPhone'])}")
 
 # A baseline: one line for each figure, and a name that is no markup.
 os.rename("a.json", "<b>&'.json")
@@ -398,21 +398,69 @@ run = sim("run", "p.ini", "--report", "p.html")
 check_file("p.html", "timeline")
 seen, rows = check_verdict("p.html", run, "timeline", "failed")
 if seen:
-    check("the first was first at" in rows["invariants"][0], f"timeline: the criteria name the program's failed check {rows}")
+    check('the check "first" failed first, at' in rows["invariants"][0], f"timeline: the criteria name the program's failed check {rows}")
     check(seen["reloaded"] == seen["dragged"], f"timeline: a reload keeps the chosen times {seen['reloaded']}")
     first, second = map(set, seen["lastMinute"])
     check(not seen["problems"] and seen["tooWide"] <= 0 and not any(c["outside"] for c in seen["charts"])
           and "Gauge queue" in seen["text"] and "Counter starts" in seen["text"], f"timeline: the page has the program's charts {seen['problems']}")
     check(first ^ second == {"machine 0", "machine 1", "is on side A", "is on side B", "\u2717 first: no"}
           and first & second == {"<b>late</b>", "the program ends"}, f"timeline: the last minute has the sides, the output and the failure {first} {second}")
+    check("\u2717 first: no" in seen["onPhone"] and not seen["offPhone"], f"timeline: a phone shows the failure without scrolling {seen['offPhone']}")
     check(seen["dragged"][0] == ["machine 0", "the program ends"], f"timeline: dragging zooms in {seen['dragged']}")
 
 sim("run", "team", "--nodes", "10", "--duration", "4m", "--set", "group.servers.nodes=1", "--report", "team.html")
 relayed = document_of("team.html")["relays"]["bytes"]
 if seen := browser.see("team.html"):
     shown = {machine: float(text.split()[0]) * 1000 ** ["B", "kB", "MB"].index(text.split()[1]) for machine, text in table_of(seen, "c-relays")}
-    check(len(shown) == len(relayed) > 0 and all(abs(shown[f"machine {machine}"] / n - 1) < 0.01 for machine, n in relayed.items()),
+    check(len(shown) == len(relayed) > 0 and all(abs(next(size for name, size in shown.items() if name.split()[1] == machine) / n - 1) < 0.01 for machine, n in relayed.items()),
           f"team: the page has the bytes of each relay {shown}")
+    workload, figures = document_of("team.html")["workload"], {figure["id"]: figure for figure in seen["figures"]}
+    fetch, downloads = workload["operations"]["fetch"], workload["checks"]["downloaded"]
+    check(fetch["ok"] / fetch["count"] < workload["ok"] / workload["count"], f"team: downloads fail more often than deliveries {fetch}")
+    tile = next(tile for tile in seen["tiles"] if tile[0] == "Did operations work?")
+    check(abs(float(tile[1][:-1]) - 100 * fetch["ok"] / fetch["count"]) < 0.01 and '"fetch"' in tile[2], f"team: the tile shows the worst operation {tile}")
+    check(re.search(rf'"downloaded" failed {downloads["count"] - downloads["ok"]} of {downloads["count"]} times, first at .* on '
+                    r"machine \d+ \(laptops\): the download of the file has failed", seen["header"]), f"team: the top says what has failed {seen['header']}")
+    check("10 machines with whole nodes (servers: 1, laptops: 9)" in seen["header"], "team: the top says what was simulated")
+    check("machine 0 (servers)" in shown and {"servers", "laptops"} <= set(figures["c-timeline"]["labels"]), "team: a machine has its group")
+    check(any(band.startswith("machine 0 (servers) crashes: from") for band in figures["c-nodes"]["bands"]), "team: the server's crash has a band")
+
+with open("c.py", "w", encoding="utf-8") as file:
+    file.write("async def main(node, machine):\n    machine.counter('starts')\n    if machine.number == 2:\n        machine.counter('third', 5)\n")
+with open("c.ini", "w", encoding="utf-8") as file:
+    file.write("[scenario]\nnodes = 2\nduration = 1m\n[network]\nfidelity = whole\n[workload]\nprogram = c.py\nsettle = 1s\n")
+counting = ("sweep", "c.ini", "--seeds", "1", "--set", "scenario.nodes=2,3")
+run = sim(*counting, "--out", "counted", "--report", "counted.html", "--csv", "counted.csv")
+check(re.findall(r"(?m)^counter (\w+) +(\S+)", run.stdout) == [("starts", "2.00"), ("third", "0.00"), ("starts", "3.00"), ("third", "5.00")]
+      and re.search(r"counter starts,counter third\n.*,2,0\n.*,3,5\n", read("counted.csv")) and "counter third" in sim("report", "counted").stdout,
+      f"counters: the tables of a sweep have the program's counters {run.stdout}")
+seen = browser.see("counted.html")
+check(not seen or "settingsstartsthird scenario.nodes = 22.000.00 scenario.nodes = 33.005.00" in seen["text"], "counters: so has its page")
+
+# The copy of the program finds no ghostnet-world beside itself.
+os.mkdir("alone")
+shutil.copy(PROGRAM, "alone/ghostnet")
+run = subprocess.run(["alone/ghostnet", "sim", *counting, "--out", "unstarted"], capture_output=True, text=True, timeout=300)
+answer = "The sweep has no answer, because 2 of its 2 runs did not finish: cannot find ghostnet/ghostnet-world"
+check(sim("report", "unstarted").stdout.startswith(answer) and run.returncode == 1 and run.stdout.startswith(answer),
+      f"unstarted: a sweep without runs names the cause instead of an answer {run.stdout[:200]}")
+seen = browser.see("unstarted/report.html")
+check(not seen or answer in seen["header"] and "No value" not in seen["text"], "unstarted: so does its page")
+shutil.copy("counted/runs/1-1.json", "unstarted/runs")
+check(sim("report", "unstarted").stdout.startswith("The scenario passes in the only seed with scenario.nodes = 2. Some runs did not finish: cannot find"),
+      "unstarted: a partial answer names the cause too")
+
+# Large numbers on an axis, and many settings.
+sim("sweep", "lookup", "--nodes", "20", "--duration", "1m", "--seeds", "1", "--set", "overlay.k=4,5,6,7,8,9,10,11,12,13,14,15,16", "--out", "large")
+for number, name in enumerate(sorted(os.listdir("large/runs"))):
+    result = json.loads(read(f"large/runs/{name}")) | {"traffic_bytes_per_node_s": 10_400_000 + 100_000 * number}
+    with open(f"large/runs/{name}", "w", encoding="utf-8") as file:
+        json.dump(result, file)
+sim("report", "large")
+if seen := browser.see("large/report.html"):
+    labels = next(figure["labels"] for figure in seen["figures"] if figure["title"].startswith("traffic per node"))
+    check("11M" in labels and not any("e+" in label for label in labels), f"large: an axis has no exponents {labels}")
+    check("16" in seen["onPhone"] and not seen["offPhone"] and seen["smallestLabel"] >= 12, f"large: a phone shows the last setting {seen['offPhone']}")
 
 with open("groups.ini", "w", encoding="utf-8") as file:
     file.write("[users]\nlookup_every = 20s\n[group servers]\nnodes = 5\n")
@@ -420,6 +468,10 @@ sim("run", "groups.ini", "--nodes", "20", "--duration", "1m", "--report", "group
 if seen := check_page("groups.html", "groups", {"time", "groups", "lookups", "traffic", "tables", "settings", "checks"}):
     running = next(figure["tables"][0] for figure in seen["figures"] if figure["id"] == "c-group-nodes")
     check(running[0][1:] == ["servers", "other"] and running[-1][1:] == ["5", "15"], f"groups: each group has its own line {running[-1]}")
+    churn, nodes = (next(figure for figure in seen["figures"] if figure["id"] == name) for name in ("c-churn", "c-nodes"))
+    starts = max(float(row[2].replace(",", "")) for row in churn["tables"][0][1:])
+    check(f"\u2191 up to {starts:g} before the measurement" in churn["labels"] and not any("up to" in label for label in nodes["labels"]),
+          f"groups: only a chart whose axis cuts off a peak names that peak {starts} {churn['labels']}")
 
 with subprocess.Popen([PROGRAM, "sim", "run", "churn", "--nodes", "100", "--duration", "300h", "--report", "i.html"],
                       stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:

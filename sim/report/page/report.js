@@ -98,7 +98,7 @@ function scales(last, low, most, say, top = TOP) {
   const steps = Math.ceil(range / step - 1e-9), high = low + steps * step;
   const x = (v) => LEFT + (RIGHT - LEFT) * within(v / last), y = (v) => BOTTOM - (BOTTOM - top) * within((v - low) / (high - low));
   const lines = Array.from({ length: steps + 1 }, (_, i) => low + i * step);
-  return { x, y, last, lines: [svg("path", { class: "grid", d: lines.map((v) => `M${LEFT},${round(y(v))}H${RIGHT}`).join("") }),
+  return { x, y, last, high, lines: [svg("path", { class: "grid", d: lines.map((v) => `M${LEFT},${round(y(v))}H${RIGHT}`).join("") }),
     lines.map((v) => text("end", LEFT - 7, y(v) + 4, v === 0 ? "0" : say(v)))] };
 }
 
@@ -144,7 +144,7 @@ const picture = (title, ...parts) => svg("svg", { viewBox: "0 0 560 224", role: 
 
 /* ---- Report data and time windows ---- */
 
-let doc, report, windows; // draw() sets these variables once.
+let doc, report, windows, allFaults; // draw() sets these variables once.
 
 const total = (list) => list.reduce((a, b) => a + b, 0);
 const share = (parts, wholes) => parts.map((part, i) => (wholes[i] > 0 ? part / wholes[i] : null));
@@ -161,6 +161,14 @@ function windowsOf() {
 
 const sums = (name) => windows.map(({ from, to }) => total((report.series[name] ?? []).slice(from, to)));
 const perMinute = (name) => sums(name).map((n, i) => n * 60 / windows[i].span);
+
+// A group's machines have consecutive numbers, in the order of the groups.
+function groupOf(machine) {
+  let end = 0;
+  return Object.entries(doc.groups ?? {}).find(([, { nodes }]) => machine < (end += nodes))?.[0];
+}
+const machineName = (machine, group = groupOf(machine)) => `machine ${machine}${group ? ` (${group})` : ""}`;
+const withGroup = (failure) => failure.replace(/^machine (\d+)(?=: )/, (_, machine) => machineName(Number(machine)));
 
 /* ---- Charts over time: a cursor shows the same moment in all of them ---- */
 
@@ -204,16 +212,32 @@ function readable(drawing, title, tell) {
   return h("p", { class: "read", "data-longest": `${longest} 000` }, read);
 }
 
+const LABELS_MAX = 8, CRASH_BANDS_MAX = 3; // More would cover a chart.
+
+// Returns the crashes of whole nodes as faults, each until its machines are back. Crashes in one second form one fault.
+// The bands of a group with constant churn would hide the others, so the groups with the fewest crashes are first.
+function crashes() {
+  const states = report.timeline?.states ?? [], faultOf = (together) => {
+    const [{ machine, at_s }] = together, group = groupOf(machine);
+    const returns = together.map((crash) => states.find((e) => e.event === "start" && e.machine === crash.machine && e.order > crash.order));
+    return { fault: together.length === 1 ? `${machineName(machine)} crashes` : `${together.length} machines${group ? ` (${group})` : ""} crash`,
+      from_s: at_s, to_s: Math.max(...returns.map((start) => start?.at_s ?? Infinity)) };
+  };
+  const byGroup = Map.groupBy(states.filter((e) => e.event === "crash"), (e) => groupOf(e.machine));
+  const moments = [...byGroup.values()].map((list) => [...Map.groupBy(list, (e) => Math.floor(e.at_s)).values()]).sort((a, b) => a.length - b.length);
+  return moments.filter((_, i) => moments.slice(0, i + 1).flat().length <= CRASH_BANDS_MAX).flat().map(faultOf);
+}
+
 // Draws background bands for the faults, and for the time before the measurement.
 function faults(s, named) {
   const band = (style, from, to, title) => titled(svg("rect", { class: style, x: round(s.x(from)), y: TOP, height: BOTTOM - TOP,
     width: round(Math.max(s.x(to) - s.x(from), 1.5)) }), title);
   const begin = report.measured_from_s;
-  return [begin > 0 && band("joining", 0, begin, "nodes are joining; not measured"), report.faults.map(({ fault, from_s: from, to_s }, i) => {
+  return [begin > 0 && band("joining", 0, begin, "nodes are joining; not measured"), allFaults.map(({ fault, from_s: from, to_s }, i) => {
     const to = Math.min(to_s ?? Infinity, doc.virtual_s), lasts = to > from, right = s.x(from) > (LEFT + RIGHT) / 2;
-    const label = text(`label${right ? " end" : ""}`, right ? s.x(from) - 5 : s.x(to) + 5, BOTTOM - 8 - 15 * i, fault);
+    const label = text(`label${right ? " end" : ""}`, s.x(from) + (right ? -5 : 5), BOTTOM - 8 - 20 * i, fault);
     return [band(lasts ? "fault" : "moment", from, to, `${fault}: ${lasts ? `from ${time(from)} to ${time(to)}` : `at ${time(from)}`}`),
-      named && i < 8 && label]; // More labels would cover the chart.
+      named && i < LABELS_MAX && label];
   })];
 }
 
@@ -222,8 +246,8 @@ function faults(s, named) {
 // With `nearAll`, the values are close to 100%, so the y axis does not start at 0.
 function overTime({ id, title, note, say, traces, shape = "lines", measured = false, named = false, nearAll = false }, ...more) {
   const begin = measured && report.measured_from_s < doc.virtual_s ? report.measured_from_s : 0;
-  const seen = windows.flatMap(({ middle }, i) => (middle < begin ? [] : [traces.map(([, , ys]) => ys[i] ?? 0)]));
-  const most = Math.max(0, ...seen.map((ys) => (shape === "stack" ? total(ys) : Math.max(...ys))));
+  const heights = windows.map((_, i) => traces.map(([, , ys]) => ys[i] ?? 0)).map((ys) => (shape === "stack" ? total(ys) : Math.max(...ys)));
+  const most = Math.max(0, ...heights.filter((_, i) => windows[i].middle >= begin)), peak = Math.max(0, ...heights);
   const least = Math.min(1, ...traces.flatMap(([, , ys]) => ys.filter((y) => y !== null)));
   const low = nearAll ? [0.99, 0.98, 0.96, 0.9, 0.8, 0.6].find((floor) => least >= floor) ?? 0 : 0;
   const s = scales(doc.virtual_s, low, nearAll ? 1 : most, say), xs = windows.map(({ middle }) => middle), zeros = xs.map(() => 0);
@@ -240,7 +264,8 @@ function overTime({ id, title, note, say, traces, shape = "lines", measured = fa
     shapes.push(...traces.map(([, style, ys]) => line(style, s, xs, ys)).reverse()); // The first trace is drawn on top.
   }
   const cells = (i) => traces.map(([, , ys]) => (ys[i] === null ? "\u2013" : say(ys[i])));
-  const drawing = svg("svg", { viewBox: "0 0 560 224" }, s.lines, faults(s, named), shapes, belowInTime(s));
+  const clipped = peak > s.high * (1 + 1e-9) && text("note clipped", LEFT, TOP - 5, `\u2191 up to ${say(peak)} before the measurement`);
+  const drawing = svg("svg", { viewBox: "0 0 560 224" }, s.lines, faults(s, named), shapes, clipped, belowInTime(s));
   const read = readable(drawing, title, (i) => `from ${time(windows[i].begin)}: ${
     cells(i).map((cell, k) => (traces.length > 1 ? `${traces[k][0]} ${cell}` : cell)).join(" \u00b7 ")}`);
   return card(id, title, note, traces.length > 1 && legend(traces.map(([name, style]) => [style, name])), drawing, read,
@@ -258,11 +283,45 @@ function verdict() {
   return h("p", { class: `verdict ${style}` }, h("strong", {}, title), `: ${reasons.join("; ") || scope}`);
 }
 
+const CRITERIA = { lookups_right: "The share of correct lookups", lookup_p50: "The median time of a lookup", lookup_p95: "The p95 time of a lookup",
+  reads_found: "The share of successful reads", read_p95: "The p95 time of a read", puts_ok: "The share of acknowledged puts",
+  put_p95: "The p95 time of a put", values_kept: "The share of values that were kept", reads_fresh: "The share of current reads",
+  traffic: "The traffic per node", operations_ok: "The share of successful operations", operation_p95: "The p95 time of an operation" };
+const limitOf = ({ at_least: least, at_most: most, unit }) => `${least === undefined ? `at most ${most}` : `at least ${least}`}\u00a0${unit}`;
+
+const describeFailure = ({ at_s, text }) => `at ${time(at_s)}${/^machine \d+: /.test(text) ? " on" : ":"} ${withGroup(text)}`;
+
+function describeCheck({ invariant, checked, violated }) {
+  const first = doc.invariants.failures.find((f) => f.invariant === invariant);
+  return `The check "${invariant}" failed ${count(violated)} of ${count(checked)} times${first ? `, first ${describeFailure(first)}` : ""}.`;
+}
+
+function describeCriterion(criterion) {
+  const [name, group] = criterion.figure.split(".").reverse(), subject = `${CRITERIA[name] ?? name}${group ? ` in the group ${group}` : ""}`;
+  return `${subject} was ${criterion.text}, but must be ${limitOf(criterion)}.`;
+}
+
+// Says in sentences why the run has failed. A failure that has ended the run may not be among the counted checks.
+function findings() {
+  const counted = report.invariants.filter((c) => c.violated > 0);
+  const others = doc.invariants.failures.filter((f) => !counted.some((c) => c.invariant === f.invariant)).slice(0, 1);
+  const sentences = [...counted.map(describeCheck), ...others.map((f) => `The check "${f.invariant}" failed ${describeFailure(f)}.`),
+    ...doc.pass.filter(({ met }) => !met && !doc.ended_early).map(describeCriterion)];
+  return sentences.length > 0 && h("ul", { class: "findings" }, sentences.map((sentence) => h("li", {}, sentence)));
+}
+
+function simulated() {
+  const groups = Object.entries(doc.groups ?? {}).map(([name, { nodes }]) => `${name}: ${count(nodes)}`), stops = doc.churn.crashes;
+  const named = [...new Set(allFaults.map(({ fault }) => fault))].slice(0, LABELS_MAX);
+  return `The run simulated ${count(doc.nodes)} ${doc.workload ? "machines with whole nodes" : "nodes of the DHT"}${groups.length > 0 ? ` (${groups.join(", ")})` : ""}`
+    + ` for ${time(doc.virtual_s)}, with ${count(stops)} ${stops === 1 ? "crash or shutdown" : "crashes and shutdowns"}.${named.length > 0 ? ` Faults: ${named.join("; ")}.` : ""}`;
+}
+
 function head() {
   const facts = { nodes: count(doc.nodes), seed: doc.seed, "virtual time": time(doc.virtual_s),
     events: count(doc.events), "memory per node": words.bytes(doc.bytes_per_node), "trace hash": h("code", {}, doc.trace_hash) };
   return h("header", {}, h("p", { class: "kicker" }, "ghostnet sim"), h("h1", {}, doc.scenario),
-    report.about && h("p", { class: "about" }, report.about), verdict(),
+    report.about && h("p", { class: "about" }, report.about), h("p", { class: "about" }, simulated()), verdict(), findings(),
     (doc.warnings ?? []).map(warning),
     h("dl", { class: "facts" }, Object.entries(facts).map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value)))),
     h("p", { class: "repeat" }, h("span", {}, "Repeat this run"), h("code", {}, report.command)));
@@ -274,15 +333,15 @@ function resultOf(isMet) {
   return isMet ? mark(true, "\u2713\u00a0met") : mark(false, "\u2717\u00a0not met");
 }
 
-function criterionRow({ figure: name, text: value, counts, at_least: least, at_most: most, unit, implied, measured, met }) {
-  const limit = `${least === undefined ? `at most ${most}` : `at least ${least}`}\u00a0${unit}`;
-  return [h("code", {}, breakable(name)), prose(value, measured && counts && h("small", {}, counts)),
-    prose(limit, implied && h("small", {}, "implied by the latency limit")), prose(resultOf(met))];
+function criterionRow({ figure: name, text: value, counts, implied, measured, met, ...limit }) {
+  const kind = /(^|\.)operation/.test(name) && /^measure = (.+)$/m.exec(report.settings ?? "")?.[1];
+  return [h("code", {}, breakable(name)), prose(value, measured && counts && h("small", {}, counts), kind && h("small", {}, `counts only "${kind}"`)),
+    prose(limitOf(limit), implied && h("small", {}, "implied by the latency limit")), prose(resultOf(met))];
 }
 
 function invariantsRow() {
   const { checked, violated, failures: [first] } = doc.invariants;
-  const details = first ? `of ${count(checked)} checks; the first was ${first.invariant} at ${time(first.at_s)}` : `of ${count(checked)} checks`;
+  const details = first ? `of ${count(checked)} checks; the check "${first.invariant}" failed first, at ${time(first.at_s)}` : `of ${count(checked)} checks`;
   return ["invariants", prose(`${count(violated)} violated`, h("small", {}, details)), prose("at most 0"),
     prose(violated > 0 ? mark(false, "\u2717\u00a0not met") : resultOf(true))];
 }
@@ -311,8 +370,12 @@ function glance() {
   if (doc.keys?.reads > 0)
     tiles.push(["Were keys current?", percent(doc.keys.fresh / doc.keys.reads),
       `of ${count(doc.keys.reads)} reads returned the current version; ${count(doc.keys.stale)} returned an older version`]);
-  if (doc.workload?.count > 0)
-    tiles.push(["Did operations work?", percent(doc.workload.ok / doc.workload.count), `of ${count(doc.workload.count)} operations succeeded`]);
+  // A sum would let a frequent operation hide a rare one that mostly fails, so the worst kind has the large number.
+  const [worst, ...better] = Object.entries(doc.workload?.operations ?? {}).filter(([, o]) => o.count > 0).map(([name, o]) => ({ name, ...o }))
+    .sort((a, b) => a.ok / a.count - b.ok / b.count || b.count - a.count);
+  if (worst)
+    tiles.push(["Did operations work?", percent(worst.ok / worst.count), [`of ${count(worst.count)} "${worst.name}" operations succeeded`,
+      ...better.slice(0, 3).map((o) => `${o.name}: ${percent(o.ok / o.count)}`)].join("; ")]);
   tiles.push(["How much traffic?", words.rate(doc.traffic_bytes_per_node_s), "sent per running node during the measurement"]);
   return h("dl", { class: "tiles", id: "glance" }, tiles.map(([question, answer, more]) =>
     h("div", { class: "tile" }, h("dt", {}, question), h("dd", {}, h("strong", {}, answer), h("span", {}, more)))));
@@ -464,7 +527,7 @@ function happened() {
   const single = total(report.series.faults) > 0 ? [["other node faults", "s4", perMinute("faults")]] : [];
   return section("time", "What happened", !doc.workload && doc.lookups.judged + doc.values.reads > 0 && availability(),
     overTime({ id: "c-nodes", title: "Nodes that are up and have joined", shape: "filled", say: count, named: true,
-      note: `Shaded bands mark faults. In the grey band, nodes are joining${doc.workload ? "" : " and nothing is measured"}.`,
+      note: `Shaded bands mark faults. In the grey band, nodes are joining${doc.workload ? "" : " and nothing is measured"}.${doc.workload ? " Frequent crashes have no bands." : ""}`,
       traces: [["nodes up", "s1", share(sums("node_seconds"), sums("seconds"))]] }),
     overTime({ id: "c-churn", title: "Starts and crashes per minute", measured: true, say: three,
       note: "A crashed node saves nothing and does not notify its peers. Clean shutdowns are counted as crashes here.",
@@ -592,7 +655,7 @@ function workload() {
   const rows = Object.entries(doc.workload.operations).map(([name, o]) =>
     [h("code", {}, name), count(o.count), percent(o.ok / o.count), ...[o.p50_ms, o.p95_ms, o.max_ms].map((ms) => (o.ok > 0 ? latency(ms) : ""))]);
   const bytes = Object.keys(report.series).find((name) => name.startsWith("bytes."));
-  const relays = Object.entries(doc.relays.bytes).map(([machine, n]) => [`machine ${machine}`, words.bytes(n)]);
+  const relays = Object.entries(doc.relays.bytes).map(([machine, n]) => [machineName(Number(machine)), words.bytes(n)]);
   return section("workload", "Workload",
     rows.length > 0 && wide("c-operations", "Operations", "The durations cover the successful operations.", null,
       scroll("Operations", table(["operation", "count", "ok", "median", "p95", "maximum"], rows))),
@@ -698,7 +761,7 @@ function checks() {
   const { violated, failures } = doc.invariants, name = (c) => h("code", {}, c.invariant);
   return section("checks", "Invariants",
     failures.length > 0 && wide("c-failures", "Violations", null, null,
-      scroll("Violations", table(["invariant", "at", "details"], failures.map((f) => [name(f), `${f.at_s.toFixed(3)} s`, prose(f.text)]))),
+      scroll("Violations", table(["invariant", "at", "details"], failures.map((f) => [name(f), `${f.at_s.toFixed(3)} s`, prose(withGroup(f.text))]))),
       violated > failures.length && h("p", {}, `and ${count(violated - failures.length)} more.`)),
     wide("c-claims", "Invariant checks",
       "Each event or routing table that is checked counts once. The invariants are described in docs/reference/simulator.md, \"Invariants\".", null,
@@ -719,6 +782,7 @@ function draw(json) {
   report = doc.report;
   doc.virtual_s = Math.max(doc.virtual_s, 1e-6); // The time axes divide by this value.
   windows = windowsOf();
+  allFaults = [...report.faults, ...crashes()];
   document.title = `${doc.scenario}, seed ${doc.seed} - ghostnet sim`;
   document.body.prepend(head(), h("main", {}, criteria(), glance(), report.timeline && timeline(), report.baseline && baseline(),
     report.sequences.length > 0 && section("sequence", "Events before the violation", report.sequences.filter((s) => s.events.length > 0).map(sequence)),

@@ -1,7 +1,10 @@
 // timeline.js - draws the machines of a run of whole nodes as lanes, above the program's counters and gauges.
 // The build joins this file and report.js into one module, so the helpers and the data of report.js are in scope.
 
-const LANES = { width: 1110, left: 84, right: 1096, letter: 6.6, labelledMax: 16, labelRows: 7, rowsMax: 300 };
+// The pictures are as wide as the card, up to `widthMax`, so that a phone shows the whole time range without shrinking the text.
+const LANES = { widthMax: 1110, left: 84, letter: 6.6, labelledMax: 16, labelRows: 7, rowsMax: 300,
+  get width() { return Math.max(Math.min(LANES.widthMax, innerWidth - (innerWidth > 560 ? 100 : 58)), 240); },
+  get right() { return LANES.width - 14; } };
 const VERBS = { start: "starts", crash: "crashes", shutdown: "shuts down", exit: "the program ends", suspend: "is suspended", resume: "resumes",
   clock: "the clock jumps", partition: "is on side", heal: "the partition ends", isolate: "is cut off", reconnect: "is connected again",
   pause: "pauses its node", stall: "has a stalled disk",
@@ -9,7 +12,7 @@ const VERBS = { start: "starts", crash: "crashes", shutdown: "shuts down", exit:
 const STOPS = ["crash", "shutdown"];
 
 const describe = (e) => `${VERBS[e.event]} ${e.text}`.trim();
-const laneName = (machine) => (machine === null ? "the run" : `machine ${machine}`);
+const laneName = (machine) => (machine === null ? "the run" : machineName(Number(machine)));
 const machineColour = (machine) => `k${machine % 8}`;
 
 /* ---- Lanes. A view has the visible times `from` and `to`, and the scale `x`. ---- */
@@ -24,7 +27,9 @@ function periodsOf(events, opener, closers) {
 function placeLabels(view, marks) {
   const labels = [], failure = marks.find((e) => e.event === "failure"), rows = [...Array(LANES.labelRows).keys()];
   for (const e of marks.filter((one) => one.event !== "failure" || one === failure)) {
-    const label = describe(e).replace(/(?<=^.{70}).+/u, "\u2026"), x = view.x(e.at_s), width = label.length * LANES.letter * (e === failure ? 1.12 : 1) + 8;
+    const x = view.x(e.at_s), letter = LANES.letter * (e === failure ? 1.2 : 1), letters = [...describe(e)];
+    const most = Math.min(70, Math.floor((Math.max(x, LANES.width - x) - 8) / letter) - 1);
+    const label = letters.slice(0, most).join("") + (letters.length > most ? "\u2026" : ""), width = label.length * letter + 8;
     const flips = x + width > LANES.width, left = flips ? x - width : x, right = left + width;
     const row = e === failure ? -1 : rows.find((i) => labels.every((other) => other.row !== i || left >= other.right || right <= other.left));
     if (row !== undefined) labels.push({ event: e.event, label, x, flips, left, right, row });
@@ -46,13 +51,13 @@ function lane(view, machine, events, top) {
   const sides = periods("partition", ["heal"]), cuts = periods("isolate", ["reconnect"]);
   const visible = [...[...sides, ...cuts].filter((p) => p.at_s < view.from), ...events.filter((e) => e.machine === machine && view.shows(e))];
   const marks = [...new Map(visible.map((e) => [`${e.event} ${Math.round(view.x(e.at_s))}`, e]).reverse()).values()].reverse(); // One for each pixel.
-  const labels = doc.nodes <= LANES.labelledMax ? placeLabels(view, marks) : [];
+  const labels = placeLabels(view, marks.filter((e) => doc.nodes <= LANES.labelledMax || e === view.failure));
   const y = top + 11 + 14 * Math.max(0, ...labels.map(({ row }) => row + 1)), height = y - top + (labels.some(({ row }) => row < 0) ? 24 : 11);
   const shape = (e, x = view.x(e.at_s)) => (STOPS.includes(e.event) ? `M${x - 4},${y - 4}l8,8m0,-8l-8,8`
     : e.event === "failure" ? `M${x},${y - 4}l4,4l-4,4l-4,-4z` : e.event === "print" ? `M${x},${y}h.1` : `M${x},${y - 5}v10`);
   const drawing = svg("g", { class: "lane" },
     sides.map((p) => box(`side ${sideColour(p.text)}`, p, top, height)), cuts.map((p) => box("side s5", p, top, height)),
-    svg("path", { class: "grid", d: `M0,${top + height}H${LANES.right}` }), text("name", 0, y + 4, laneName(machine)),
+    svg("path", { class: "grid", d: `M0,${top + height}H${LANES.right}` }), text("name", 0, y + 4, machine === null ? laneName(null) : `machine ${machine}`),
     machine !== null && svg("path", { class: "line mark", d: `M${LANES.left},${y}H${LANES.right}` }),
     periods("start", STOPS).map((p) => box("bar a2", p, y - 3, 6)), periods("suspend", ["resume", ...STOPS]).map((p) => box("bar s7", p, y - 3, 6)),
     labels.map((label) => drawLabel(label, top, y)),
@@ -64,7 +69,7 @@ const sideColour = (side) => ["s3", "s4", "s2", "s1", "s6", "s8", "s7", "s5"]["A
 
 // Returns a picture with the time axis and a line at the first failure. Dragging across the picture zooms in.
 function timePicture(view, name, height, ...parts) {
-  const step = stepOf(view.to - view.from, 10), first = Math.ceil(view.from / step);
+  const step = stepOf(view.to - view.from, Math.min((LANES.right - LANES.left) / 60, 10)), first = Math.ceil(view.from / step);
   const ticks = Array.from({ length: Math.floor(view.to / step) - first + 1 }, (_, i) => (first + i) * step), selection = svg("path", { class: "fault" });
   const drawing = svg("svg", { viewBox: `0 0 ${LANES.width} ${height + 22}`, role: "img", "aria-label": name },
     svg("path", { class: "grid", d: ticks.map((t) => `M${view.x(t)},0V${height + 4}`).join("") }),
@@ -88,9 +93,10 @@ function timePicture(view, name, height, ...parts) {
 function lanesPicture(view, machines, events) {
   let top = 0;
   const drawings = machines.map((machine, i) => {
+    const group = machine !== null && groupOf(machine), heading = group && (i === 0 || group !== groupOf(machine - 1)) && text("group", 0, (top += 22) - 5, group);
     const { drawing, height } = lane(view, machine, events[i], top);
     top += height;
-    return drawing;
+    return [heading, drawing];
   });
   return timePicture(view, "One lane for each machine; a table of the events follows", top, drawings);
 }
@@ -173,6 +179,11 @@ function timeline() {
   };
   const showFromUrl = () => view.draw(...(rangeInUrl() ?? [0, view.failure ? view.failure.at_s * 1.1 + 3 : doc.virtual_s]));
   addEventListener("hashchange", showFromUrl);
+  let drawnWidth = LANES.width;
+  addEventListener("resize", () => { // A phone also resizes the page while it scrolls, but only in height.
+    if (drawnWidth !== LANES.width) view.draw(view.from, view.to);
+    drawnWidth = LANES.width;
+  });
   showFromUrl();
   const has = (event) => events.some((e) => e.event === event), sides = new Set(states.filter((e) => e.event === "partition").map((e) => e.text[0]));
   const keys = [["a2 thin", "running"], ["s7 dotted", "stopped"], has("suspend") && ["s7", "suspended"], has("print") && ["dot", "output"],
