@@ -25,7 +25,7 @@ const struct gn_cli_option gn_cli_globals[] = {
     {"timeout", 0, "T", "give up after this time, such as 500ms, 30s, 10m or 2h"},
     {"quiet", 'q', NULL,
      "print only data, errors and warnings about private data; with 'ghostnet run', log only errors"},
-    {"verbose", 'v', NULL, "print more detail; with 'ghostnet run', log at debug level"},
+    {"verbose", 'v', NULL, "print more detail, and complete ids; with 'ghostnet run', log at debug level"},
     {"help", 'h', NULL, "show this help"},
     {0},
 };
@@ -122,6 +122,11 @@ int gn_cli_flush(int code)
     if (code != GN_EXIT_DONE)
         return code; /* The command has already printed its one error line. */
     return gn_cli_fail(GN_EXIT_FAILED, "cannot write to stdout: %s", errno ? strerror(errno) : "output error");
+}
+
+bool gn_cli_is_brief(const struct gn_cli *cli, FILE *out)
+{
+    return !cli->verbose && !cli->json && isatty(fileno(out));
 }
 
 bool gn_cli_colours(int fd)

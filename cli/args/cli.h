@@ -70,6 +70,7 @@ struct gn_cli {
     bool outlives_node;           /* If true, gn_cli_request returns GN_CLI_NODE_STOPPED instead of that error. */
     bool is_optional;             /* If true, gn_cli_request prints no error when the request fails. */
     bool stream_complete;         /* True if the command cancelled a streamed response on purpose. */
+    struct json_t *names;         /* The local names, once gn_cli_label has requested them. */
     struct gn_progress *bar;      /* The progress bar to clear before an error is printed, or NULL. */
 };
 
@@ -117,6 +118,9 @@ void gn_cli_choices_add(struct gn_cli_choices *choices, const char *word);
 int gn_cli_exit_of(enum gn_err err);
 /* Flushes stdout and returns `code`, or GN_EXIT_FAILED if a successful command's output could not be written. */
 int gn_cli_flush(int code);
+/* Returns true if `out` gets the brief output, because it is a terminal and neither -v nor --json was given.
+ * Every other output keeps its format, because scripts read it. */
+bool gn_cli_is_brief(const struct gn_cli *cli, FILE *out);
 /* Returns true if `fd` is a terminal and the environment allows colours. */
 bool gn_cli_colours(int fd);
 

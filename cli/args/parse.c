@@ -1,6 +1,7 @@
 /* cli/args/parse.c - parses the options and arguments of the command line, and runs the command. */
 #include <errno.h>
 #include <getopt.h>
+#include <jansson.h>
 #include <limits.h>
 #include <pwd.h>
 #include <signal.h>
@@ -307,6 +308,7 @@ static int run_command(struct gn_cli *cli, const struct gn_secret_args *secrets,
     if (!cli->data_dir[0])
         gn_cli_service_choose(cli);
     code = cli->command->run(cli);
+    json_decref(cli->names);
     gn_rpc_client_free(cli->client);
     return gn_cli_flush(code);
 }

@@ -327,6 +327,8 @@ static void warn_if_lan_only(const struct pairing *p)
 static void print_next_steps(const struct gn_cli *cli, const char *peer_name)
 {
     gn_cli_say(cli, "To keep this device's node running, run 'ghostnet autostart on'. On a server, add --boot");
+    if (gn_cli_is_brief(cli, stderr))
+        return;
     gn_cli_say(cli, "To sync a folder, run 'ghostnet folder add DIR', and then 'ghostnet folder offer DIR %s --write'",
                peer_name);
     gn_cli_say(cli, "To let %s reach this device's ssh, run 'ghostnet expose ssh 22 --allow %s'", peer_name, peer_name);
@@ -388,7 +390,10 @@ const struct gn_cli_command gn_cli_cmd_pair = {
             "but each side accepts a new network key from the other ('ghostnet network rotate-key').\n"
             "The nodes need not be running. The commands find each other in one LAN, with --internet, or with\n"
             "--via through a public node of your network or of the default network.\n"
-            "Anyone who has the code can join your network, so pass it on privately.",
+            "Anyone who has the code can join your network, so pass it on privately.\n\n"
+            "To sync a folder, run 'ghostnet folder add DIR', and then 'ghostnet folder offer DIR DEVICE --write'.\n"
+            "To let a device reach this device's ssh, run 'ghostnet expose ssh 22 --allow DEVICE'.\n"
+            "If you have more devices, pair each of them with all others.",
     .options = pair_options,
     .args_max = 6,
     .run = cmd_pair,

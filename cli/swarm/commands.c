@@ -13,7 +13,7 @@
 #include "base/os_child.h"
 #include "base/os_clock.h"
 #include "base/units.h"
-#include "cli/commands/common/cmd.h"
+#include "cli/commands/common/names.h"
 #include "cli/demo/process.h"
 #include "cli/swarm/nodes.h"
 #include "cli/swarm/sides.h"
@@ -157,7 +157,7 @@ const struct gn_cli_command gn_cli_cmd_swarm_up = {
 
 /* ---- status ---- */
 
-static void print_member(const json_t *node, bool is_cut)
+static void print_member(struct gn_cli *cli, const json_t *node, bool is_cut)
 {
     (void)printf("%5.0f", gn_cli_number(node, "node"));
     if (is_cut)
@@ -166,8 +166,8 @@ static void print_member(const json_t *node, bool is_cut)
     if (json_is_number(json_object_get(node, "pid")))
         (void)printf("  %7.0f", gn_cli_number(node, "pid"));
     if (*gn_cli_text(node, "id"))
-        (void)printf("  %5.0f  %s@%s", gn_cli_number(node, "peers"), gn_cli_text(node, "id"),
-                     gn_cli_text(node, "address"));
+        (void)printf("  %5.0f  %s@%s", gn_cli_number(node, "peers"),
+                     gn_cli_label(cli, stdout, gn_cli_text(node, "id"), "").text, gn_cli_text(node, "address"));
     (void)printf("\n");
 }
 
@@ -196,7 +196,7 @@ static int swarm_status(struct swarm_command *s)
         }
         running += strcmp(gn_cli_text(node, "state"), "running") == 0;
         if (!s->cli->json)
-            print_member(node, is_cut);
+            print_member(s->cli, node, is_cut);
     }
     if (s->cli->json)
         return print_swarm_json(json_pack("{s:s,s:s,s:i,s:i,s:o}", "dir", f->path, "network", f->record.network, "size",
@@ -217,7 +217,8 @@ const struct gn_cli_command gn_cli_cmd_swarm_status = {
     .summary = "list the nodes of the swarm",
     .help = "Prints the state, process id, number of peers and address of each node. The state is running,\n"
             "stopped, or unresponsive if the process exists but does not respond within 3 seconds.\n"
-            "After 'swarm cut', also prints each node's side. Exits with 4 if there is no swarm.",
+            "After 'swarm cut', also prints each node's side. Exits with 4 if there is no swarm.\n"
+            "On a terminal, -v prints the complete addresses, which --bootstrap accepts.",
     .options = dir_options,
     .run = cmd_swarm_status,
 };

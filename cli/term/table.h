@@ -8,6 +8,7 @@
 #define GN_CLI_TERM_TABLE_H
 
 #include <stddef.h>
+#include <stdint.h>
 #include <stdio.h>
 
 struct gn_listing_column {
@@ -20,6 +21,7 @@ struct gn_listing_column {
 };
 
 #define GN_LISTING_COLUMNS_MAX 12U
+#define GN_LISTING_UNLIMITED SIZE_MAX /* A width at which nothing is shortened or dropped. */
 
 struct gn_listing {
     /* The table's columns. The array is borrowed, and is terminated by a NULL title. */

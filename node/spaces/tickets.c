@@ -161,6 +161,14 @@ void gn_tickets_list_writers(struct gn_api_call *call, const struct gn_replica *
     gn_api_done(call, &(struct gn_api_writers){.items = items, .len = list_writers(items, replica, rekeying)});
 }
 
+/* A terminal shows eight characters of the id of a writer that has no name. */
+static bool is_writer_called(const struct gn_api_writer *w, struct gn_slice name)
+{
+    char id[GN_ID_TEXT_LEN + 1U];
+    gn_id_print(id, &w->id);
+    return gn_slice_eq(w->name, name) || gn_slice_eq(gn_slice_of(id, 8U), name);
+}
+
 enum gn_err gn_tickets_find_writer(struct gn_id *out, struct gn_replica *replica, const struct gn_rekeying *rekeying,
                                    struct gn_slice name)
 {
@@ -174,7 +182,7 @@ enum gn_err gn_tickets_find_writer(struct gn_id *out, struct gn_replica *replica
     /* The name of a revoked writer can be reused, so such a writer counts only if no valid writer matches. */
     for (unsigned revoked = 0; revoked <= 1 && matches == 0; revoked++)
         for (const struct gn_api_writer *w = items; w < items + len; w++)
-            if (w->revoked == (revoked == 1) && (gn_slice_eq(w->name, name) || gn_id_eq(&w->id, &peers_key))) {
+            if (w->revoked == (revoked == 1) && (is_writer_called(w, name) || gn_id_eq(&w->id, &peers_key))) {
                 *out = w->id;
                 matches++;
             }

@@ -95,11 +95,11 @@ def pair(host, guest):
         if not device.node:
             device.run(terminal.hint("autostart"))
             device.start_service()
-    return hosting
+    return host.run("ghostnet help pair")
 
 
 def share(owner, device, pairing):
-    offer = owner.run(pairing.hint("folder offer", DIR="Notes"))
+    offer = owner.run(pairing.hint("folder offer", DIR="Notes", DEVICE=device.name))
     device.run(device.run(offer.hint("folder accept", DIR="Notes")).hint("folder status"))
 
 
@@ -108,7 +108,7 @@ def log_in(client, server, pairing):
         device.run("ssh-keygen -q -t ed25519 -N '' -f key")
     Terminal(server, f"{TOP}/sshd -De -f /dev/null -h {server.home}/key -o AuthorizedKeysFile={client.home}/key.pub "
                      "-o StrictModes=no -o PidFile=none").find("(listening)")
-    exposing = Terminal(server, pairing.hint("expose"))
+    exposing = Terminal(server, pairing.hint("expose", DEVICE=client.name))
     forwarding = Terminal(client, exposing.hint("forward", PORT="2222", DEVICE=server.name))
     login = client.run(forwarding.hint("ssh -p", USER="user") + " -i key -o StrictHostKeyChecking=no hostname")
     check(login.screen.split()[-1] == server.name, "ssh has reached another machine")

@@ -101,7 +101,7 @@ void gn_cli_print_addresses(const json_t *addresses);
 /* Prints one check of `doctor`, with its advice. */
 void gn_cli_print_check(const json_t *check);
 /* Prints the lines of `status` about recently reached limits and idle traffic. */
-void gn_cli_print_limits(const json_t *answer);
+void gn_cli_print_limits(const struct gn_cli *cli, const json_t *answer);
 /* Returns "" if `n` is 1, and the plural suffix "s" otherwise. */
 const char *gn_cli_plural(double n);
 /* Copies untrusted text and replaces control characters, bidirectional controls and invalid bytes with '?'. */
@@ -129,11 +129,14 @@ GN_MUST_CHECK enum gn_err gn_cli_read_id(char id[GN_ID_TEXT_LEN + 1], const char
  * as "space id". `advice` is a sentence to append, or "". */
 int gn_cli_reject_id(const char *what, const char *text, size_t len, const char *advice);
 /* Fills `id` from `text`, which is an id, a name or GN_API_DEFAULT_SPACE. `what` describes the argument in errors, such
- * as "space id". */
+ * as "peer id". */
 int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const char *what);
-/* Works like gn_cli_require_id_or_name, but leaves GN_API_DEFAULT_SPACE to the node, which may create that space. */
+/* Works like gn_cli_require_id_or_name, and also accepts the start of the id of one of this node's spaces. */
+int gn_cli_require_space(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text);
+/* Works like gn_cli_require_space, but leaves GN_API_DEFAULT_SPACE to the node, which may create that space. */
 int gn_cli_select_space(struct gn_cli *cli, char out[GN_ID_TEXT_LEN + 1], const char *text);
-#define GN_CLI_SPACE_HELP "SPACE is the id or the local name of a space, or _default for this node's default space."
+#define GN_CLI_SPACE_HELP \
+    "SPACE is a space's local name, its id or the start of that id, or _default for the default space."
 /* Removes surrounding whitespace, quotes and punctuation from `text` in place, and returns the start of the result. */
 char *gn_cli_trim(char *text);
 /* Fills `id` from a complete id, or from a prefix that matches exactly one id in `among`. Returns an exit code. */

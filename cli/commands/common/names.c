@@ -9,6 +9,7 @@
 #include "rpc/api/kv.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(15)
+#define SHORT_ID_LEN 8U
 
 static bool has_kind(const json_t *entry, const char *kind)
 {
@@ -163,6 +164,29 @@ const char *gn_cli_space_name(const json_t *space)
 {
     const char *name = gn_cli_text(space, "name");
     return !*name && json_is_true(json_object_get(space, "default")) ? GN_API_DEFAULT_SPACE : name;
+}
+
+/* Returns "" if `id` has no name, or if the token may not read the names. */
+static const char *local_name_of(struct gn_cli *cli, const char *id)
+{
+    if (!cli->names) {
+        cli->is_optional = true;
+        (void)gn_cli_requestf(cli, &cli->names, REQUEST_TIMEOUT, "GET", "/v1/names");
+        cli->is_optional = false;
+    }
+    const char *name = name_or_id(json_object_get(cli->names, "names"), id);
+    return name == id ? "" : name;
+}
+
+struct gn_cli_label gn_cli_label(struct gn_cli *cli, FILE *out, const char *id, const char *name)
+{
+    struct gn_cli_label label;
+    const bool is_brief = gn_cli_is_brief(cli, out);
+    const char *shown = !is_brief ? "" : name ? name : local_name_of(cli, id);
+    gn_cli_sanitize(label.text, sizeof label.text, *shown ? shown : id);
+    if (is_brief && !*shown)
+        label.text[SHORT_ID_LEN] = '\0';
+    return label;
 }
 
 bool gn_cli_any_named(const json_t *items)

@@ -33,6 +33,13 @@ int gn_cli_list_names(struct gn_cli *cli, const char *kind);
  * space, and otherwise "". */
 const char *gn_cli_space_name(const json_t *space);
 
+struct gn_cli_label {
+    char text[160];
+};
+/* Returns the text that represents `id` on `out`. In brief output (gn_cli_is_brief), that is `name`, or the first eight
+ * characters of the id if `name` is empty. NULL selects the local name of the id. Any other output gets `id`. */
+struct gn_cli_label gn_cli_label(struct gn_cli *cli, FILE *out, const char *id, const char *name);
+
 /* Returns true if any object in the JSON array `items` has a name, or is the default space. Callers use this to decide
  * whether to print a name column. */
 bool gn_cli_any_named(const json_t *items);

@@ -58,22 +58,41 @@ static int resolve_host(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const c
     return gn_cli_fail(GN_EXIT_USAGE, "%s", why);
 }
 
-static int complete_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *part, int len,
-                             const struct gn_cli_ids *among)
+/* Sets `*found` to the number of ids in `among` that start with the `len` characters of `part`, and writes one of them
+ * to `id`. */
+static int find_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], size_t *found, const char *part, int len,
+                         const struct gn_cli_ids *among)
 {
-    json_t *answer = NULL, *item = NULL;
-    size_t i = 0, found = 0;
-    int code = gn_cli_request(cli, &(struct gn_rpc_request){.method = "GET", .target = among->target}, GN_SECONDS(10),
-                              NULL, &answer);
+    json_auto_t *answer = NULL;
+    json_t *item = NULL;
+    size_t i = 0;
+    const int code = gn_cli_requestf(cli, &answer, GN_SECONDS(10), "GET", "%s", among->target);
+    *found = 0;
     json_array_foreach(json_object_get(answer, among->array), i, item)
     {
         const char *one = gn_cli_text(item, among->member);
         if (strncmp(one, part, (size_t)len) != 0)
             continue;
         (void)snprintf(id, GN_ID_TEXT_LEN + 1, "%s", one);
-        found++;
+        (*found)++;
     }
-    json_decref(answer);
+    return code;
+}
+
+/* Returns the length of `text` if it can be the start of an id, and 0 otherwise. A prefix that was copied from a
+ * listing may end in an ellipsis. */
+static int short_id_len(const char *text)
+{
+    const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
+    const bool ends = !text[len] || strcmp(text + len, "\u2026") == 0;
+    return len >= PREFIX_MIN && len < GN_ID_TEXT_LEN && ends ? (int)len : 0;
+}
+
+static int complete_short_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *part, int len,
+                             const struct gn_cli_ids *among)
+{
+    size_t found = 0;
+    int code = find_short_id(cli, id, &found, part, len, among);
     if (!code && found == 0 && among->name_kind) /* A named peer can be offline, and is then missing from the list. */
         code = gn_cli_find_named_ids(cli, id, &found, gn_slice_of(part, (size_t)len), among->name_kind);
     if (code || found == 1)
@@ -140,17 +159,31 @@ int gn_cli_require_id_or_name(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], c
                             gn_names_is_valid(gn_slice_str(text)) ? "No peer or space has this name either" : "");
 }
 
+int gn_cli_require_space(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text)
+{
+    static const struct gn_cli_ids spaces = {.target = "/v1/spaces", .array = "spaces", .member = "id"};
+    const int len = short_id_len(text);
+    size_t found = 0;
+    /* A name prevails, so that joining a space never changes the meaning of a name. */
+    const int code = len > 0 ? gn_cli_find_name(cli, id, gn_slice_str(text), NULL) : GN_EXIT_NOT_FOUND;
+    if (code != GN_EXIT_NOT_FOUND)
+        return code;
+    cli->is_optional = true;
+    const bool is_unique = len > 0 && !find_short_id(cli, id, &found, text, len, &spaces) && found == 1;
+    cli->is_optional = false;
+    return is_unique ? GN_EXIT_DONE : gn_cli_require_id_or_name(cli, id, text, "space id");
+}
+
 int gn_cli_select_space(struct gn_cli *cli, char out[GN_ID_TEXT_LEN + 1], const char *text)
 {
     if (!gn_cli_is_default_space(text))
-        return gn_cli_require_id_or_name(cli, out, text, "space id");
+        return gn_cli_require_space(cli, out, text);
     (void)snprintf(out, GN_ID_TEXT_LEN + 1, "%s", text);
     return GN_EXIT_DONE;
 }
 
 int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const char *text, const struct gn_cli_ids *among)
 {
-    const size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz234567");
     struct gn_file_link link;
     if (gn_cli_read_id(id, text) == GN_OK)
         return GN_EXIT_DONE;
@@ -161,9 +194,8 @@ int gn_cli_resolve_id(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const cha
     int code = among->name_kind ? gn_cli_find_name(cli, id, gn_slice_str(text), among->name_kind) : GN_EXIT_NOT_FOUND;
     if (code != GN_EXIT_NOT_FOUND)
         return code;
-    /* A prefix that was copied from a listing may end in an ellipsis. */
-    if (len >= PREFIX_MIN && len < GN_ID_TEXT_LEN && (!text[len] || strcmp(text + len, "\u2026") == 0))
-        return complete_short_id(cli, id, text, (int)len, among);
+    if (short_id_len(text) > 0)
+        return complete_short_id(cli, id, text, short_id_len(text), among);
     code = resolve_host(cli, id, text, among);
     if (code != GN_EXIT_NOT_FOUND)
         return code;

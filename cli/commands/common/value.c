@@ -105,15 +105,17 @@ int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct 
     return code;
 }
 
-void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer, const char *subject)
+void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer, const char *subject, bool is_in_dht)
 {
-    char left[GN_UNITS_TEXT_MAX] = "";
+    char left[GN_UNITS_TEXT_MAX] = "", copies[48] = "";
     const gn_wall_s expires = (gn_wall_s)gn_cli_number(answer, "expires"), now = gn_os_clock_wall();
     const double replicas = gn_cli_number(answer, "replicas");
     if (expires != 0)
         gn_units_show_duration(left, GN_SECONDS(expires > now ? expires - now : 0));
-    gn_cli_say(cli, "stored on %.0f node%s, %s%s", replicas, gn_cli_plural(replicas),
-               expires ? "expires in " : "never expires", left);
+    /* A space replicates after the command has ended, so its count would read as a failure. */
+    if (is_in_dht || gn_cli_value(cli, "wait") || !gn_cli_is_brief(cli, stderr))
+        (void)snprintf(copies, sizeof copies, " on %.0f node%s", replicas, gn_cli_plural(replicas));
+    gn_cli_say(cli, "stored%s, %s%s", copies, expires ? "expires in " : "never expires", left);
     gn_cli_print_readers(cli, answer, subject);
 }
 

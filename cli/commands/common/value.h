@@ -29,7 +29,7 @@ int gn_cli_put_value(struct gn_cli *cli, struct gn_rpc_request *request, struct 
                      const char *value_arg, size_t max, json_t **answer);
 /* Prints to stderr how many nodes have stored a value and when the value expires. If the whole network can read
  * the value, also says so about `subject`, which is a phrase such as "this value". */
-void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer, const char *subject);
+void gn_cli_print_stored(struct gn_cli *cli, const json_t *answer, const char *subject, bool is_in_dht);
 /* Writes `bytes` to the file that --output names, or to stdout. */
 int gn_cli_write_value(struct gn_cli *cli, struct gn_slice bytes);
 

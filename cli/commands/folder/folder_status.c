@@ -7,6 +7,7 @@
 #include "base/units.h"
 #include "cli/commands/access/members.h"
 #include "cli/commands/access/rekey.h"
+#include "cli/commands/common/names.h"
 #include "cli/commands/folder/folder_id.h"
 #include "cli/commands/folder/folder_names.h"
 #include "cli/commands/kv/replicas.h"
@@ -101,7 +102,10 @@ static void print_members(struct gn_cli *cli, const json_t *folder, bool labelle
         gn_units_show_duration(ago, GN_MS((uint64_t)gn_cli_number(member, "last_contact_ms")));
         if (labelled)
             (void)printf("%-9s ", i == 0 ? "members" : "");
-        (void)printf("%s  %s%s", gn_cli_text(member, "id"), name, *name ? "  " : "");
+        const struct gn_cli_label label = gn_cli_label(cli, stdout, gn_cli_text(member, "id"), NULL);
+        (void)printf("%s  ", label.text);
+        if (*name && strcmp(label.text, name) != 0) /* Several members can share the name of a ticket. */
+            (void)printf("%s  ", name);
         if (json_is_true(json_object_get(member, "reached")))
             (void)printf("%s%s%s\n", gn_cli_text(member, "state"), *reason ? ": " : "", reason);
         else if (json_is_number(json_object_get(member, "last_contact_ms")))
@@ -118,7 +122,8 @@ static void print_status(struct gn_cli *cli, const json_t *folder)
     gn_cli_sanitize(path, sizeof path, gn_cli_text(folder, "path"));
     gn_cli_sanitize(detail, sizeof detail, gn_cli_text(folder, "detail"));
     gn_units_show_size(size, (uint64_t)gn_cli_number(folder, "bytes"));
-    (void)printf("folder    %s\npath      %s\nrole      %s\n", gn_cli_text(folder, "id"), path,
+    (void)printf("folder    %s\npath      %s\nrole      %s\n",
+                 gn_cli_label(cli, stdout, gn_cli_text(folder, "id"), gn_cli_folder_name(path)).text, path,
                  gn_cli_text(folder, "role"));
     (void)printf("state     %s%s%s\n", gn_cli_text(folder, "state"), *detail ? ": " : "", detail);
     (void)printf("files     %.0f (%s)\n", gn_cli_number(folder, "files"), size);

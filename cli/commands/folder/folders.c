@@ -44,7 +44,7 @@ static void suggest_offer(struct gn_cli *cli, const char *path, const char *fold
         is_paired |= strcmp(gn_cli_text(json_array_get(names, i), "kind"), "peer") == 0;
     gn_cli_say(cli, "added %s. To sync it with another device, run %s'ghostnet folder offer %s DEVICE --write'", path,
                is_paired ? "" : "'ghostnet pair', and then ", folder);
-    if (!is_paired)
+    if (!is_paired && !gn_cli_is_brief(cli, stderr))
         gn_cli_say(cli, "To share it without pairing, run 'ghostnet folder invite %s --write'", folder);
 }
 

@@ -102,6 +102,7 @@ static int if_version(struct gn_cli *cli, struct gn_http_header *header, char et
 
 static int print_written(struct gn_cli *cli, json_t *answer, bool deleted)
 {
+    const char *space = gn_cli_value(cli, "space");
     if (cli->json)
         gn_cli_print_json(answer);
     else
@@ -109,7 +110,7 @@ static int print_written(struct gn_cli *cli, json_t *answer, bool deleted)
     if (!cli->json && deleted)
         gn_cli_say(cli, "deleted");
     else if (!cli->json)
-        gn_cli_print_stored(cli, answer, "this key and its value");
+        gn_cli_print_stored(cli, answer, "this key and its value", space && strcmp(space, "own") == 0);
     json_decref(answer);
     return GN_EXIT_DONE;
 }

@@ -338,7 +338,7 @@ static int parse_lock(struct lock_run *run)
     *slash = '\0';
     run->space = cli->args[0];
     run->name = slash + 1;
-    const int code = gn_cli_require_id_or_name(cli, id, run->space, "space id");
+    const int code = gn_cli_require_space(cli, id, run->space);
     if (code)
         return code;
     gn_rpc_target_init(&run->target, "/v1/spaces/");

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/units.h"
+#include "cli/commands/common/names.h"
 #include "cli/term/table.h"
 #include "rpc/api/fleet.h"
 
@@ -59,10 +60,10 @@ static struct health_texts format_health(const struct gn_cli *cli, const json_t 
     return out;
 }
 
-static void print_health_table(const struct gn_cli *cli, const json_t *members, size_t width)
+static void print_health_table(struct gn_cli *cli, const json_t *members, size_t width)
 {
     static const struct gn_listing_column columns[] = {{.title = "host"},
-                                                       {.title = "id", .id = true, .drop = 4},
+                                                       {.title = "member"},
                                                        {.title = "address", .drop = 2},
                                                        {.title = "version", .drop = 3},
                                                        {.title = "state"},
@@ -75,9 +76,9 @@ static void print_health_table(const struct gn_cli *cli, const json_t *members, 
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
         const struct health_texts t = format_health(cli, m);
-        const char *const cells[] = {
-            t.host, gn_cli_text(m, "id"), gn_cli_text(m, "address"), gn_cli_text(m, "version"), t.state,
-            t.disk, t.releases,           gn_cli_text(m, "summary")};
+        const struct gn_cli_label label = gn_cli_label(cli, stdout, gn_cli_text(m, "id"), NULL);
+        const char *const cells[] = {t.host, label.text, gn_cli_text(m, "address"), gn_cli_text(m, "version"), t.state,
+                                     t.disk, t.releases, gn_cli_text(m, "summary")};
         gn_listing_add(&listing, cells);
     }
     gn_listing_print(&listing, stdout, width);
@@ -111,11 +112,11 @@ static void print_findings(const struct gn_cli *cli, const json_t *member)
         (void)printf("%.0f more did not fit into the report\n", gn_cli_number(member, "findings_omitted"));
 }
 
-static void print_health(const struct gn_cli *cli, const json_t *members)
+static void print_health(struct gn_cli *cli, const json_t *members)
 {
     const size_t width = cli->json ? 0 : gn_listing_width();
     if (width)
-        print_health_table(cli, members, width);
+        print_health_table(cli, members, cli->verbose ? GN_LISTING_UNLIMITED : width);
     for (size_t i = 0; !width && i < json_array_size(members); i++) {
         if (cli->json)
             gn_cli_print_json(json_array_get(members, i));
@@ -131,16 +132,18 @@ static int conclude(const struct gn_cli *cli, const json_t *response)
 {
     const json_t *members = json_object_get(response, "members");
     size_t healthy = 0, unreported = 0;
+    bool names_old_release = !gn_cli_is_brief(cli, stderr);
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         healthy += is_set(member, "healthy");
         unreported += !is_set(member, "reported") && strcmp(gn_cli_text(member, "state"), "reached") == 0;
+        names_old_release |= strncmp(gn_cli_text(member, "version"), "0.8.", 4) == 0;
     }
     (void)fflush(stdout);
     gn_cli_say(cli, "%zu of %zu members healthy", healthy, json_array_size(members));
     if (unreported > 0)
-        gn_cli_say(cli, "A member reports only to writers, and only if its setting report-to names this space. "
-                        "Release 0.8.0 cannot report");
+        gn_cli_say(cli, "A member reports only to writers, and only if its setting report-to names this space%s",
+                   names_old_release ? ". Release 0.8.0 cannot report" : "");
     return healthy == json_array_size(members) ? GN_EXIT_DONE : GN_EXIT_FAILED;
 }
 

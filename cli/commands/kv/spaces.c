@@ -57,7 +57,7 @@ static void print_space(const struct gn_cli *cli, const json_t *space)
         (void)printf("  ! %s\n", json_string_value(error));
 }
 
-static void list_space(struct gn_listing *l, const json_t *space, bool named)
+static void list_space(struct gn_cli *cli, struct gn_listing *l, const json_t *space, bool named)
 {
     char ago[GN_UNITS_TEXT_MAX], equal[GN_UNITS_TEXT_MAX + 8U] = "never", entries[32], members[64];
     const json_t *since = json_object_get(space, "equal_ago_ms");
@@ -70,8 +70,9 @@ static void list_space(struct gn_listing *l, const json_t *space, bool named)
                    gn_cli_number(space, "members"));
     if (gn_cli_number(space, "members") == 0)
         (void)snprintf(members, sizeof members, "no other members");
+    const struct gn_cli_label label = gn_cli_label(cli, stdout, gn_cli_text(space, "id"), gn_cli_space_name(space));
     const char *const cells[] = {gn_cli_space_name(space),
-                                 gn_cli_text(space, "id"),
+                                 label.text,
                                  is_storage_only(space) ? "storage-only" : gn_cli_text(space, "role"),
                                  entries,
                                  members,
@@ -157,6 +158,18 @@ static void print_local_name(const struct gn_cli *cli, const json_t *space, cons
                     suggested, gn_cli_text(space, "id"));
 }
 
+static void suggest_first_use(struct gn_cli *cli, const json_t *space)
+{
+    const char *name = gn_cli_text(space, "name");
+    const bool reads = strcmp(gn_cli_text(space, "role"), "reader") == 0;
+    const char *verb = reads ? "get" : "put", *value = reads ? "" : " VALUE";
+    if (*name && gn_cli_is_brief(cli, stderr))
+        gn_cli_say(cli, "To use the space, run 'ghostnet kv %s %s/KEY%s'", verb, name, value);
+    else
+        gn_cli_say(cli, "To use the space, run 'ghostnet kv %s KEY%s --space %s'", verb, value,
+                   *name ? name : gn_cli_label(cli, stderr, gn_cli_text(space, "id"), "").text);
+}
+
 /* Joins the space of `ticket`, or creates a space if `ticket` is NULL. Prints only the id to stdout, for scripts.
  * `name` is the local name to assign or NULL, and `suggested` is the name in the ticket or an empty string. */
 static int create_or_join_space(struct gn_cli *cli, const char *ticket, const char *name, const char *suggested)
@@ -183,7 +196,7 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
         suggested = gn_cli_text(answer, "name");
     if (*suggested && !name && !(cli->json && *gn_cli_text(answer, "name")))
         print_local_name(cli, answer, suggested);
-    if (!ticket && !cli->json && fflush(stdout) == 0)
+    if (!ticket && !cli->json && fflush(stdout) == 0 && !gn_cli_is_brief(cli, stderr))
         gn_cli_say(cli, "created the space. To add another node, run 'ghostnet kv space invite %s --write'",
                    gn_cli_text(answer, *gn_cli_text(answer, "name") ? "name" : "id"));
     if (ticket && fflush(stdout) == 0)
@@ -201,9 +214,7 @@ static int create_or_join_space(struct gn_cli *cli, const char *ticket, const ch
     if (!code && !cli->json && is_storage_only(answer))
         gn_cli_say(cli, "this node is a storage-only member, which stores the space but cannot read it");
     else if (!code && !cli->json)
-        gn_cli_say(cli, "To use the space, run 'ghostnet kv %s --space %s'",
-                   strcmp(gn_cli_text(answer, "role"), "reader") == 0 ? "get KEY" : "put KEY VALUE",
-                   gn_cli_text(answer, *gn_cli_text(answer, "name") ? "name" : "id"));
+        suggest_first_use(cli, answer);
     return code;
 }
 
@@ -306,7 +317,7 @@ static void report_store_use(const struct gn_cli *cli, const json_t *answer)
 static int space_list(struct gn_cli *cli)
 {
     static const struct gn_listing_column columns[] = {{.title = "name"},
-                                                       {.title = "space", .id = true, .drop = 1},
+                                                       {.title = "space"},
                                                        {.title = "role"},
                                                        {.title = "entries", .right = true},
                                                        {.title = "members reached", .right = true, .drop = 3},
@@ -320,21 +331,23 @@ static int space_list(struct gn_cli *cli)
     int code = gn_cli_requestf(cli, &answer, REQUEST_TIMEOUT, "GET", "/v1/spaces");
     if (code)
         return code;
-    const bool named = gn_cli_any_named(json_object_get(answer, "spaces"));
+    const bool named = cli->verbose && gn_cli_any_named(json_object_get(answer, "spaces"));
     gn_listing_init(&listing, columns + !named);
     json_array_foreach(json_object_get(answer, "spaces"), i, space)
     {
         if (width)
-            list_space(&listing, space, named);
+            list_space(cli, &listing, space, named);
         else
             print_space(cli, space);
     }
-    gn_listing_print(&listing, stdout, width);
+    gn_listing_print(&listing, stdout, cli->verbose ? GN_LISTING_UNLIMITED : width);
     gn_listing_fini(&listing);
     json_array_foreach(json_object_get(answer, "spaces"), i, space)
     {
         if (width && json_is_string(json_object_get(space, "trouble")))
-            (void)printf("! %.8s: %s\n", gn_cli_text(space, "id"), gn_cli_text(space, "trouble"));
+            (void)printf("! %s: %s\n",
+                         gn_cli_label(cli, stdout, gn_cli_text(space, "id"), gn_cli_space_name(space)).text,
+                         gn_cli_text(space, "trouble"));
     }
     if (width) /* Scripts expect one space in each line, and cron mails any output on stderr. */
         report_store_use(cli, answer);
@@ -380,6 +393,27 @@ static int check_invite_options(const struct gn_cli *cli)
     return GN_EXIT_DONE;
 }
 
+/* `writer` is the id of a write ticket, or "". */
+static void explain_ticket(struct gn_cli *cli, const char *space, const char *writer)
+{
+    json_auto_t *list = NULL;
+    const bool is_brief = gn_cli_is_brief(cli, stderr);
+    if (!*writer || !is_brief)
+        gn_cli_say(cli, "On the other machine, run \"ghostnet kv space join 'TICKET'\"");
+    if (!*writer)
+        return;
+    cli->is_optional = true; /* The ticket exists, whatever the result of this request is. */
+    if (is_brief)
+        (void)gn_cli_requestf(cli, &list, REQUEST_TIMEOUT, "GET", "/v1/spaces/%s/writers", space);
+    cli->is_optional = false;
+    const char *name = gn_cli_members_writer_name(json_object_get(list, "writers"), writer);
+    gn_cli_say(cli, "Anyone who %s 'ghostnet kv space revoke %s %s'",
+               is_brief ? "runs \"ghostnet kv space join 'TICKET'\" can write, until you run"
+                        : "has this ticket can write to the space. To revoke it, run",
+               gn_cli_label(cli, stderr, space, gn_cli_is_default_space(space) ? space : NULL).text,
+               gn_cli_label(cli, stderr, writer, name).text);
+}
+
 static int space_invite(struct gn_cli *cli)
 {
     json_auto_t *answer = NULL;
@@ -407,12 +441,7 @@ static int space_invite(struct gn_cli *cli)
     else
         (void)printf("%s\n", gn_cli_text(answer, "ticket"));
     if (!cli->json && fflush(stdout) == 0)
-        gn_cli_say(cli, "On the other machine, run \"ghostnet kv space join 'TICKET'\"");
-    if (!cli->json && json_is_string(json_object_get(answer, "writer")))
-        gn_cli_say(
-            cli,
-            "Anyone who has this ticket can write to the space. To revoke it, run 'ghostnet kv space revoke %s %s'", id,
-            gn_cli_text(answer, "writer"));
+        explain_ticket(cli, id, gn_cli_text(answer, "writer"));
     return GN_EXIT_DONE;
 }
 
@@ -444,7 +473,7 @@ static int space_writers(struct gn_cli *cli)
     json_t *writer = NULL;
     size_t i = 0;
     char id[GN_ID_TEXT_LEN + 1];
-    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    int code = gn_cli_require_space(cli, id, cli->args[0]);
     if (!code)
         code = gn_cli_requestf(cli, &answer, REQUEST_TIMEOUT, "GET", "/v1/spaces/%s/writers", id);
     if (code)
@@ -490,7 +519,7 @@ static int space_revoke(struct gn_cli *cli)
     json_auto_t *report = NULL;
     struct gn_rpc_target path;
     char id[GN_ID_TEXT_LEN + 1], writer_id[GN_ID_TEXT_LEN + 1];
-    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    int code = gn_cli_require_space(cli, id, cli->args[0]);
     if (code)
         return code;
     const char *writer = gn_cli_read_id(writer_id, cli->args[1]) == GN_OK ? writer_id : cli->args[1];
@@ -545,7 +574,7 @@ static int space_leave(struct gn_cli *cli)
 {
     json_auto_t *space = NULL, *answer = NULL, *left = NULL;
     char id[GN_ID_TEXT_LEN + 1];
-    int code = gn_cli_require_id_or_name(cli, id, cli->args[0], "space id");
+    int code = gn_cli_require_space(cli, id, cli->args[0]);
     if (!code)
         code = get_space(cli, id, &space);
     if (!code && strcmp(gn_cli_text(space, "role"), "owner") == 0)
@@ -586,7 +615,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space_leave = {
 static int space_name(struct gn_cli *cli)
 {
     char id[GN_ID_TEXT_LEN + 1];
-    const int code = gn_cli_require_id_or_name(cli, id, cli->args[1], "space id");
+    const int code = gn_cli_require_space(cli, id, cli->args[1]);
     return code ? code : gn_cli_set_name(cli, cli->args[0], id, "space");
 }
 
@@ -622,7 +651,7 @@ const struct gn_cli_command gn_cli_cmd_kv_space = {
     .help = "A space is a key-value store that several nodes share. Every member stores all keys on its own\n"
             "disk, and members sync their changes whenever they can reach each other.\n"
             "Only members can read a space, unless it is --public.\n"
-            "To use a space, pass --space ID to 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.\n"
+            "To use a space, write SPACE/KEY in 'kv put', 'kv get', 'kv del', 'kv list' and 'kv watch'.\n"
             "Otherwise they use this node's default space, which you can write as _default.\n"
             "'ghostnet help kv space ACTION' explains an action and its options.",
     .args_min = 1,

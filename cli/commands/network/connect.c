@@ -5,7 +5,7 @@
 
 #include "base/addr.h"
 #include "base/units.h"
-#include "cli/commands/common/cmd.h"
+#include "cli/commands/common/names.h"
 #include "cli/commands/common/ticket.h"
 #include "overlay/files/link.h"
 
@@ -74,20 +74,22 @@ static void print_connected(const struct connect_state *r)
         gn_cli_print_json(r->result);
         return;
     }
+    const struct gn_cli_label peer = gn_cli_label(r->cli, stdout, gn_cli_text(r->result, "id"), NULL);
     if (json_is_number(rtt))
         (void)snprintf(round_trip, sizeof round_trip, ", round trip %.2f ms", json_number_value(rtt));
     if (r->steps_printed)
         (void)printf("\n");
     if (json_is_object(relay)) {
-        (void)printf("%s reached through relay %s@%s%s\n", gn_cli_text(r->result, "id"), gn_cli_text(relay, "id"),
-                     gn_cli_text(relay, "address"), round_trip);
+        (void)printf("%s reached through relay %s@%s%s\n", peer.text,
+                     gn_cli_label(r->cli, stdout, gn_cli_text(relay, "id"), NULL).text, gn_cli_text(relay, "address"),
+                     round_trip);
         gn_cli_say(r->cli,
                    "no direct connection: %s\n"
                    "  -> %s",
                    gn_cli_text(r->result, "why"), gn_cli_text(r->result, "advice"));
         return;
     }
-    (void)printf("%s reached ", gn_cli_text(r->result, "id"));
+    (void)printf("%s reached ", peer.text);
     print_unrelayed_path(r->cli, gn_cli_text(r->result, "address"));
     (void)printf("%s\n", round_trip);
 }

@@ -53,8 +53,8 @@ static int cmd_ping(struct gn_cli *cli)
     if (cli->json)
         gn_cli_print_json(pong);
     else
-        (void)printf("%s@%s answers in %.2f ms\n", gn_cli_text(pong, "id"), gn_cli_text(pong, "address"),
-                     gn_cli_number(pong, "rtt_ms"));
+        (void)printf("%s@%s answers in %.2f ms\n", gn_cli_label(cli, stdout, gn_cli_text(pong, "id"), NULL).text,
+                     gn_cli_text(pong, "address"), gn_cli_number(pong, "rtt_ms"));
     json_decref(pong);
     return GN_EXIT_DONE;
 }
@@ -219,7 +219,7 @@ static int cmd_put(struct gn_cli *cli)
     else
         (void)printf("%s\n", gn_cli_text(answer, "key"));
     if (!cli->json)
-        gn_cli_print_stored(cli, answer, "this value");
+        gn_cli_print_stored(cli, answer, "this value", true);
     json_decref(answer);
     if (cli->args_len)
         gn_cli_warn_if_file_name(cli, cli->args[0], "put");

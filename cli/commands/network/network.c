@@ -65,6 +65,13 @@ static void print_written_path(const struct gn_cli *cli, const char *path)
         return;
     }
     (void)printf("%s\n", absolute);
+    if (gn_cli_is_brief(cli, stderr)) {
+        gn_cli_say(
+            cli,
+            "To use the key, stop any running node, and run: ghostnet run --network NAME --network-key '%s' --save",
+            absolute);
+        return;
+    }
     gn_cli_say(cli,
                "No node uses this key yet. Stop this machine's node if it is running, and start it with:\n"
                "  ghostnet run --network NAME --network-key '%s' --save\n"

@@ -29,7 +29,7 @@ static int topic_target(struct gn_cli *cli, struct gn_rpc_target *target)
     if (!*topic || strlen(topic) > GN_TOPICS_NAME_MAX)
         return gn_cli_fail(GN_EXIT_USAGE, "invalid topic name: expected 1 to %u bytes, got %zu", GN_TOPICS_NAME_MAX,
                            strlen(topic));
-    const int code = space ? gn_cli_require_id_or_name(cli, id, space, "space id") : GN_EXIT_DONE;
+    const int code = space ? gn_cli_require_space(cli, id, space) : GN_EXIT_DONE;
     if (code)
         return code;
     gn_rpc_target_init(target, space ? "/v1/spaces/" : "/v1");

@@ -57,8 +57,10 @@ static bool print_report(const struct gn_cli *cli, const json_t *nat)
         gn_cli_print_json(nat);
         return good;
     }
-    (void)printf("reachability  %s\n", gn_cli_text(nat, "reachability"));
-    print_external(nat);
+    if (!gn_cli_is_brief(cli, stdout)) {
+        (void)printf("reachability  %s\n", gn_cli_text(nat, "reachability"));
+        print_external(nat);
+    }
     json_array_foreach(json_object_get(nat, "checks"), i, check)
     {
         gn_cli_print_check(check);
@@ -170,7 +172,7 @@ const struct gn_cli_command gn_cli_cmd_doctor = {
             "errors of the last hour. "
             "Tests whether the relays respond, and whether peers can reach a public node.\n"
             "If Mainline is on, tests its names, responses, the public address, a put and a get.\n"
-            "Exits with 1 if a check fails.\n"
+            "Exits with 1 if a check fails. -v also prints the address at which peers see this node.\n"
             "If no node is running, checks only the machine and exits with 4.",
     .run = cmd_doctor,
 };

@@ -1,4 +1,5 @@
 /* cli/commands/node/limits.c - the command `limits`, which shows and changes the limits of a running node. */
+#include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,43 +10,67 @@
 #include "cli/commands/node/config_edit.h"
 #include "cli/term/table.h"
 
-static void show_amount(char out[GN_UNITS_TEXT_MAX], double value, const char *unit)
+/* Writes `bytes` in the largest power of `base` that is not above it, and returns the length of the number. */
+static int show_in_powers(char out[GN_UNITS_TEXT_MAX], double bytes, double base, int digits)
+{
+    static const char *const units[] = {"B", "kB", "MB", "GB", "TB"};
+    size_t power = 0;
+    for (; bytes >= base && power + 1U < GN_ARRAY_LEN(units); power++)
+        bytes /= base;
+    (void)snprintf(out, GN_UNITS_TEXT_MAX, "%.*g %s", digits, bytes, units[power]);
+    return (int)strcspn(out, " ");
+}
+
+/* The node does not keep the unit of a limit. The user has typed the unit in which the number is shorter. */
+static bool is_decimal_limit(const json_t *limit)
+{
+    char text[GN_UNITS_TEXT_MAX];
+    const double bytes = gn_cli_number(limit, "value");
+    const int decimal_len = show_in_powers(text, bytes, 1000, DBL_DIG);
+    return decimal_len < show_in_powers(text, bytes, 1024, DBL_DIG);
+}
+
+/* Formats the field "value" or "used" of a limit. */
+static void show_amount(const struct gn_cli *cli, char out[GN_UNITS_TEXT_MAX], const json_t *limit, const char *field)
 {
     char size[GN_UNITS_TEXT_MAX];
-    if (strncmp(unit, "bytes", 5) != 0) {
-        (void)snprintf(out, GN_UNITS_TEXT_MAX, "%.0f%s", value, strchr(unit, '/') ? "/s" : "");
-        return;
-    }
-    gn_units_show_size(size, (uint64_t)value);
+    const char *unit = gn_cli_text(limit, "unit");
+    const double amount = gn_cli_number(limit, field);
+    if (strncmp(unit, "bytes", 5) != 0)
+        (void)snprintf(size, sizeof size, "%.0f", amount);
+    else if (gn_cli_is_brief(cli, stdout) && is_decimal_limit(limit))
+        (void)show_in_powers(size, amount, 1000, 4);
+    else
+        gn_units_show_size(size, (uint64_t)amount);
     (void)snprintf(out, GN_UNITS_TEXT_MAX, "%.30s%s", size, strchr(unit, '/') ? "/s" : "");
 }
 
-static void show_limit(char out[GN_UNITS_TEXT_MAX], const json_t *limit)
+static void show_limit(const struct gn_cli *cli, char out[GN_UNITS_TEXT_MAX], const json_t *limit)
 {
     if (gn_cli_number(limit, "value") > 0)
-        show_amount(out, gn_cli_number(limit, "value"), gn_cli_text(limit, "unit"));
+        show_amount(cli, out, limit, "value");
     else
         (void)snprintf(out, GN_UNITS_TEXT_MAX, "none");
 }
 
-static void print_limits(const json_t *answer)
+static void print_limits(const struct gn_cli *cli, const json_t *answer)
 {
     char value[GN_UNITS_TEXT_MAX], used[GN_UNITS_TEXT_MAX];
     const json_t *limit = NULL;
     size_t i = 0;
     json_array_foreach(json_object_get(answer, "limits"), i, limit)
     {
-        show_limit(value, limit);
+        show_limit(cli, value, limit);
         used[0] = '\0';
         if (json_is_integer(json_object_get(limit, "used")))
-            show_amount(used, gn_cli_number(limit, "used"), gn_cli_text(limit, "unit"));
+            show_amount(cli, used, limit, "used");
         (void)printf("%-12s %-12s %s%s%s%s\n", gn_cli_text(limit, "name"), value, *used ? "used " : "", used,
                      json_is_true(json_object_get(limit, "scheduled")) ? "at this hour" : "",
                      json_is_true(json_object_get(limit, "binds")) ? "  reached" : "");
     }
 }
 
-void gn_cli_print_limits(const json_t *answer)
+void gn_cli_print_limits(const struct gn_cli *cli, const json_t *answer)
 {
     char value[GN_UNITS_TEXT_MAX];
     const json_t *limit = NULL;
@@ -54,7 +79,7 @@ void gn_cli_print_limits(const json_t *answer)
     {
         if (!json_is_true(json_object_get(limit, "binds")))
             continue;
-        show_limit(value, limit);
+        show_limit(cli, value, limit);
         (void)printf("limit        %s: %s, reached in the last minute (see 'ghostnet limits')\n",
                      gn_cli_text(limit, "name"), value);
     }
@@ -106,7 +131,7 @@ static int cmd_limits(struct gn_cli *cli)
     if (!code && cli->json)
         gn_cli_print_json(answer);
     else if (!code)
-        print_limits(answer);
+        print_limits(cli, answer);
     json_decref(answer);
     return code;
 }

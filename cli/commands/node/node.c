@@ -20,6 +20,7 @@
 #include "cli/shared_peer.h"
 #include "node/daemon/run.h"
 #include "node/system/os_datadir.h"
+#include "transport/seal/seal.h"
 
 #define STOP_WAIT GN_SECONDS(60) /* An ephemeral node can need 55 s to deliver its data. */
 #define STOP_POLL_US 20000U      /* The interval at which `stop` checks whether the node has exited. */
@@ -170,15 +171,22 @@ const struct gn_cli_command gn_cli_cmd_stop = {
     .run = cmd_stop,
 };
 
-/* Prints the clock line of `status`. */
-static void print_clock(const json_t *clock)
+/* Prints the clock line of `status`. A terminal gets the verdict of `doctor`, for which one peer is enough. */
+static void print_clock(const struct gn_cli *cli, const json_t *clock)
 {
     char by[GN_UNITS_TEXT_MAX];
     const char *state = gn_cli_text(clock, "state");
+    const bool is_brief = gn_cli_is_brief(cli, stdout);
     double ahead = gn_cli_number(clock, "ahead_s"), peers = gn_cli_number(clock, "peers");
     gn_units_show_duration(by, GN_SECONDS(ahead < 0 ? -ahead : ahead));
     if (strcmp(state, "right") == 0)
         (void)printf("clock        correct (agrees with %.0f peer%s)\n", peers, gn_cli_plural(peers));
+    else if (ahead == 0 && peers > 0 && is_brief)
+        (void)printf("clock        agrees with %.0f peer%s\n", peers, gn_cli_plural(peers));
+    else if (ahead == 0 && is_brief)
+        (void)printf("clock        %s\n", gn_os_clock_wall() < GN_SEAL_TIME_SINCE
+                                              ? "WRONG (see 'ghostnet doctor')"
+                                              : "looks plausible, but no peer has reported its time yet");
     else if (ahead == 0)
         (void)printf("clock        not checked yet (too few peers)\n");
     else
@@ -377,9 +385,9 @@ static int cmd_status(struct gn_cli *cli)
     gn_cli_print_replicas(cli);
     print_folders(cli);
     gn_cli_print_gateway(cli);
-    gn_cli_print_limits(limits);
+    gn_cli_print_limits(cli, limits);
     json_decref(limits);
-    print_clock(json_object_get(info, "clock"));
+    print_clock(cli, json_object_get(info, "clock"));
     json_decref(info);
     return GN_EXIT_DONE;
 }

@@ -13,6 +13,7 @@
 #include "cli/commands/common/reconnect.h"
 #include "cli/commands/common/secret_output.h"
 #include "cli/commands/node/config_edit.h"
+#include "cli/term/table.h"
 #include "node/gateway/messages.h"
 
 #define REQUEST_TIMEOUT GN_SECONDS(10)
@@ -290,7 +291,7 @@ static const char *permanence(const json_t *item)
     return json_is_true(json_object_get(item, "permanent")) ? " (permanent)" : "";
 }
 
-static void print_service(const json_t *service)
+static void print_service(struct gn_cli *cli, const json_t *service)
 {
     char target[GN_SPEC_TARGET_MAX];
     json_t *peer = NULL;
@@ -300,7 +301,7 @@ static void print_service(const json_t *service)
                  permanence(service));
     json_array_foreach(json_object_get(service, "allow"), i, peer)
     {
-        (void)printf("         allows %s\n", json_string_value(peer));
+        (void)printf("         allows %s\n", gn_cli_label(cli, stdout, json_string_value(peer), NULL).text);
     }
     if (json_is_true(json_object_get(service, "tickets")))
         (void)puts("         allows any peer with a valid ticket");
@@ -310,7 +311,7 @@ static void print_service(const json_t *service)
         (void)puts("         allows nobody");
 }
 
-static void print_issued(const json_t *ticket)
+static void print_issued([[maybe_unused]] struct gn_cli *cli, const json_t *ticket)
 {
     char expiry[GN_CLI_EXPIRY_MAX] = "never expires";
     if (json_is_integer(json_object_get(ticket, "expires")))
@@ -320,28 +321,35 @@ static void print_issued(const json_t *ticket)
     (void)printf("ticket   %s for %s, %s\n", gn_cli_text(ticket, "name"), gn_cli_text(ticket, "service"), expiry);
 }
 
-static void print_forward(const json_t *forward)
+static struct gn_cli_label listed_peer(struct gn_cli *cli, const json_t *item)
 {
-    (void)printf("forward  %s -> %s of %s%s\n", gn_cli_text(forward, "listen"), gn_cli_text(forward, "service"),
-                 peer_label(forward), permanence(forward));
+    return gn_cli_label(cli, stdout, cli->verbose && gn_listing_width() ? gn_cli_text(item, "peer") : peer_label(item),
+                        gn_cli_text(item, "peer_name"));
 }
 
-static void print_stream(const json_t *stream)
+static void print_forward(struct gn_cli *cli, const json_t *forward)
+{
+    (void)printf("forward  %s -> %s of %s%s\n", gn_cli_text(forward, "listen"), gn_cli_text(forward, "service"),
+                 listed_peer(cli, forward).text, permanence(forward));
+}
+
+static void print_stream(struct gn_cli *cli, const json_t *stream)
 {
     char sent[GN_UNITS_TEXT_MAX], received[GN_UNITS_TEXT_MAX], age[GN_UNITS_TEXT_MAX];
     gn_units_show_size(sent, (uint64_t)gn_cli_number(stream, "sent"));
     gn_units_show_size(received, (uint64_t)gn_cli_number(stream, "received"));
     gn_units_show_duration(age, (gn_time_us)(gn_cli_number(stream, "age_ms") * 1000));
     (void)printf("stream   %s %s %s, %s, %s sent, %s received, open for %s\n", gn_cli_text(stream, "service"),
-                 json_is_true(json_object_get(stream, "inbound")) ? "called by" : "of", peer_label(stream),
+                 json_is_true(json_object_get(stream, "inbound")) ? "called by" : "of", listed_peer(cli, stream).text,
                  gn_cli_text(stream, "path"), sent, received, age);
 }
 
-static size_t print_each(const json_t *response, const char *field, void (*print)(const json_t *item))
+static size_t print_each(struct gn_cli *cli, const json_t *response, const char *field,
+                         void (*print)(struct gn_cli *cli, const json_t *item))
 {
     const json_t *items = json_object_get(response, field);
     for (size_t i = 0; i < json_array_size(items); i++)
-        print(json_array_get(items, i));
+        print(cli, json_array_get(items, i));
     return json_array_size(items);
 }
 
@@ -353,10 +361,10 @@ static int list_streams(struct gn_cli *cli)
     if (!code && cli->json) {
         gn_cli_print_json(response);
     } else if (!code) {
-        size_t len = print_each(response, "services", print_service);
-        len += print_each(response, "tickets", print_issued);
-        len += print_each(response, "forwards", print_forward);
-        len += print_each(response, "streams", print_stream);
+        size_t len = print_each(cli, response, "services", print_service);
+        len += print_each(cli, response, "tickets", print_issued);
+        len += print_each(cli, response, "forwards", print_forward);
+        len += print_each(cli, response, "streams", print_stream);
         if (len == 0)
             gn_cli_say(cli, "this node has no services, forwards or streams. See 'ghostnet help expose'");
     }
@@ -587,6 +595,20 @@ static bool has_member(const json_t *members, const char *kind, const char *name
     return false;
 }
 
+/* Returns true, and writes the id, if exactly one allowed peer has the eight characters that `streams` shows. */
+static bool find_listed_peer(char id[GN_ID_TEXT_LEN + 1], const json_t *members, const char *text)
+{
+    const char *found = "";
+    size_t matches = 0;
+    for (size_t i = 0; strlen(text) == 8U && i < json_array_size(members); i++) {
+        const char *member = gn_cli_text(json_array_get(members, i), "name");
+        if (strlen(member) == GN_ID_TEXT_LEN && strncmp(member, text, 8U) == 0 && matches++ == 0)
+            found = member;
+    }
+    (void)snprintf(id, GN_ID_TEXT_LEN + 1, "%s", matches == 1 ? found : "");
+    return matches == 1;
+}
+
 /* A ticket and a peer can have the same name. Both are then revoked, because the user means that person. */
 static int cmd_service_revoke(struct gn_cli *cli)
 {
@@ -599,6 +621,8 @@ static int cmd_service_revoke(struct gn_cli *cli)
         code = gn_cli_find_name(cli, id, gn_slice_str(name), "peer");
         code = code == GN_EXIT_NOT_FOUND ? GN_EXIT_DONE : code;
     }
+    if (!code && !*id && !has_member(members, "ticket", name) && find_listed_peer(id, members, name))
+        cli->args[1] = id;
     const bool is_ticket = has_member(members, "ticket", name), is_open = has_member(members, "anyone", "");
     const bool is_peer = has_member(members, "peer", id) || has_member(members, "peer", name);
     json_decref(members);
