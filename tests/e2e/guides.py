@@ -2,23 +2,20 @@
 """What README.md, the guides, and the pages for operators and look-up tell people to type, typed: the blocks marked
 `sh` of a page.
 
-A page that starts no node finds one on the default data folder, and a second one in its network. Nodes listen on loopback.
+Each page must start its own nodes, which then listen on loopback.
 """
 import os
 import pathlib
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from collections.abc import Callable
 
 from libswarm import PATIENCE, PROGRAM, SANITIZED, check, extended, main
 
 SOURCE = pathlib.Path(os.environ.get("GN_SOURCE_DIR", "."))
-NODES = """ghostnet run -q --data-dir other --listen 127.0.0.1:0 &
-ghostnet run -q --listen 127.0.0.1:0 --bootstrap $(ghostnet id --data-dir other | head -n 1) &
-ghostnet id
-"""
 HEAD = """set -eE -o pipefail
 trap 'kill $(jobs -p) 2>/dev/null || :; wait' EXIT
 trap 'echo "fails: $BASH_COMMAND" >&2' ERR
@@ -32,9 +29,8 @@ def blocks_of(page: pathlib.Path) -> str:
 def script_of(blocks: str, home: str) -> str:
     """Folders below /tmp are ours, ports are free ones."""
     blocks = re.sub(r"/tmp/(?=\w)", f"{home}/", blocks)
-    own = re.search(r"^ghostnet run\b", blocks, re.M)
     blocks = re.sub(r"^ghostnet run (?!.*--listen)", "ghostnet run --listen 127.0.0.1:0 ", blocks, flags=re.M)
-    return HEAD + ("" if own else NODES) + blocks
+    return HEAD + blocks
 
 
 def type_page(page: pathlib.Path, before: str = "") -> str:
@@ -63,6 +59,29 @@ def the_readme_works_twice_beside_a_running_node() -> str:
     return type_page(page, "ghostnet run -q &\nghostnet id\n" + blocks_of(page))
 
 
+def a_python_peer_needs_only_the_path_of_the_readme() -> str:
+    folder = pathlib.Path(PROGRAM).resolve().parent
+    if SANITIZED or not (folder / "libghostnet.so.1").exists():
+        return "SKIPPED: this build has no library that Python can load"
+    with tempfile.TemporaryDirectory(prefix="gn-") as home:
+        env = {"HOME": home, "PATH": f"{folder}:{os.environ['PATH']}", "PYTHONPATH": str(SOURCE.resolve() / "bindings/python")}
+        program = "import ghostnet; ghostnet.Peer('data', listen='127.0.0.1:0').close()"
+        done = subprocess.run([sys.executable, "-B", "-c", program], cwd=home, env=env, capture_output=True, timeout=60 * PATIENCE)
+        check(done.returncode == 0, done)
+    return ""
+
+
+def the_demo_builds_what_the_guides_use() -> str:
+    folder = pathlib.Path(PROGRAM).resolve().parent
+    if not (folder / "build.ninja").exists():
+        return "SKIPPED: the program is not in a build folder"
+    check("build release demo\n" in (SOURCE / "dev").read_text(), "./dev demo builds another target")
+    rule = re.search(r"^build demo: phony (.*)", (folder / "build.ninja").read_text(), re.M)
+    used = [path for path in ("ghostnet", "libexec/ghostnet/ghostnet-world", "libghostnet.so") if (folder / path).exists()]
+    check(rule and set(used) <= set(rule[1].split()), f"the target demo lacks some of {used}")
+    return ""
+
+
 def test_of(page: pathlib.Path) -> Callable[[], str]:
     def run() -> str:
         return type_page(page)
@@ -75,4 +94,5 @@ if __name__ == "__main__":
     found = [SOURCE / "README.md", *(page for name in folders for page in sorted(SOURCE.glob(f"docs/{name}/*.md")))]
     pages = list(filter(blocks_of, found))
     check(len(pages) > 5, f"only {len(pages)} pages have commands")
-    main(*map(test_of, pages), the_readme_works_twice_beside_a_running_node)
+    main(*map(test_of, pages), the_readme_works_twice_beside_a_running_node, a_python_peer_needs_only_the_path_of_the_readme,
+         the_demo_builds_what_the_guides_use)

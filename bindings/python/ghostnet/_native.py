@@ -1,6 +1,7 @@
 """Opens and closes an embedded peer through libghostnet. All other calls use the peer's API socket."""
 import ctypes
 import os
+import shutil
 import weakref
 from typing import Mapping, Sequence
 
@@ -8,6 +9,7 @@ from . import errors
 
 Options = Mapping[str, str | int | bool | Sequence[str]]
 
+LIBRARY = "libghostnet.so.1"
 WHY_MAX = 512
 
 
@@ -19,10 +21,22 @@ class Config(ctypes.Structure):
                 ("serve_api", ctypes.c_bool)]
 
 
-def load_library() -> ctypes.CDLL:
-    name = os.environ.get("GHOSTNET_LIB", "libghostnet.so.1")
+def open_default_library() -> ctypes.CDLL:
+    """Prefers the installed library. A build folder in PATH has the library beside its program."""
     try:
-        library = ctypes.CDLL(name)
+        return ctypes.CDLL(LIBRARY)
+    except OSError:
+        program = shutil.which("ghostnet")
+        built = program and os.path.join(os.path.dirname(os.path.realpath(program)), LIBRARY)
+        if not built or not os.path.exists(built):
+            raise
+        return ctypes.CDLL(built)
+
+
+def load_library() -> ctypes.CDLL:
+    name = os.environ.get("GHOSTNET_LIB", LIBRARY)
+    try:
+        library = ctypes.CDLL(name) if "GHOSTNET_LIB" in os.environ else open_default_library()
     except OSError as error:
         raise errors.Error(f"cannot load {name}: {error}. Install libghostnet, or set GHOSTNET_LIB to its path",
                            "UNSUPPORTED") from error
