@@ -569,7 +569,7 @@ def colours_and_bars_only_on_a_terminal():
 
 
 def lists_have_headings_and_fit_the_terminal():
-    for args, title in ((["peers"], b"peer"), (["files"], b"id"), (["kv", "space", "list"], b"name")):
+    for args, title in ((["peers"], b"peer"), (["files"], b"id"), (["kv", "space", "list"], b"space")):
         code, out = on_terminal(*args)
         lines = out.replace(b"\r", b"").splitlines()
         check(code == 0 and lines[0].startswith(title + b" ") and len(lines) > 1, f"{args}: {out}")
