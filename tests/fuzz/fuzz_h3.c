@@ -111,6 +111,13 @@ static uint64_t quic_room(void *ctx, int64_t stream)
     return stream % 4 != 0 ? ROOM : a->sent % ROOM;
 }
 
+/* Any numbers that vary will do. */
+static uint64_t quic_unacked(void *ctx, uint64_t *in_flight, int64_t stream)
+{
+    *in_flight = quic_room(ctx, stream) / 2;
+    return quic_room(ctx, stream);
+}
+
 static void quic_consume(void *ctx, int64_t stream, uint64_t len)
 {
     (void)ctx;
@@ -154,7 +161,7 @@ static struct gn_h3 *new_engine(struct app *a)
                  .open = quic_open,
                  .write = quic_write,
                  .room = quic_room,
-                 .unacked = quic_room, /* Any number that varies will do. */
+                 .unacked = quic_unacked,
                  .consume = quic_consume,
                  .stop = quic_end_stream,
                  .reset = quic_end_stream,

@@ -41,7 +41,8 @@ struct gn_h2 {
     uint32_t streams_max;
     size_t fields_max;
     uint64_t data_sent_ms; /* The time at which the last DATA frame was written. */
-    bool has_had_tunnel;
+    bool has_had_realtime;
+    bool has_sent_ordinary; /* A response that is not realtime has sent DATA since the last promotion. */
     bool draining;
     /* Number of free bytes in the memory block that follows this struct. nghttp2 allocates from that block only
      * while its session is being created. */
@@ -197,8 +198,8 @@ static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *u
                 (frame->hd.type == NGHTTP2_DATA || frame->hd.type == NGHTTP2_HEADERS);
     if (frame->hd.type == NGHTTP2_RST_STREAM)
         return on_reset_sent(user, frame->rst_stream.error_code);
-    if (m && frame->hd.type == NGHTTP2_DATA && gn_http_stream_is_tunnel(m->s))
-        set_priority(m, &shared_priority); /* The tunnel has had the frame that promote_tunnels grants. */
+    if (m && frame->hd.type == NGHTTP2_DATA && m->is_realtime)
+        set_priority(m, &shared_priority); /* It has had the frame that promote_realtime grants. */
     if (!m || !ends || gn_http_stream_request(m->s) >= GN_REQUEST_COMPLETE)
         return 0;
     if (gn_http_stream_is_tunnel(m->s))
@@ -272,6 +273,7 @@ static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const ui
     GN_CHECK(fits);
     gn_mux_stream_sent(m, len);
     h->data_sent_ms = h->streams.now_ms;
+    h->has_sent_ordinary |= !m->is_realtime;
     /* The handler must refill an empty queue before nghttp2 chooses a less urgent stream. */
     const bool needs_refill = m->out.len == 0 && gn_http_streams_want_turn(&h->streams);
     return needs_refill ? NGHTTP2_ERR_PAUSE : 0;
@@ -305,7 +307,8 @@ static enum gn_err start_h2_response(struct gn_http_stream *s, unsigned status, 
     if (err)
         return err;
     fill_nv(nv, &response);
-    h2_of(m)->has_had_tunnel |= status == 101;
+    m->is_realtime = gn_mux_response_is_realtime(status, headers, length);
+    h2_of(m)->has_had_realtime |= m->is_realtime;
     int rc = nghttp2_submit_response(h2_of(m)->session, (int32_t)m->id, nv, response.len, &body);
     return rc == NGHTTP2_ERR_NOMEM ? GN_E_NO_MEMORY : GN_OK;
 }
@@ -598,13 +601,16 @@ static bool append_frame(struct gn_h2 *h, struct gn_slice frame)
            gn_buffer_append(h->out, alloc, frame.data, frame.len);
 }
 
-/* Lets each tunnel send one frame ahead of the other responses, as RFC 9218 section 10.1 advises. A WebSocket would
- * otherwise miss its heartbeat during an urgent download. */
-static void promote_tunnels(const struct gn_h2 *h)
+/* Lets each realtime response send one frame ahead of the others. That is repeated only after another response has
+ * sent, because a few busy ones would otherwise fill every write. */
+static void promote_realtime(struct gn_h2 *h)
 {
+    if (!h->has_had_realtime || !h->has_sent_ordinary)
+        return;
+    h->has_sent_ordinary = false;
     for (struct gn_http_stream *s = NULL; (s = gn_http_streams_next(&h->streams, s)) != NULL;) {
         const struct gn_mux_stream *m = gn_http_stream_wire(s);
-        if (gn_http_stream_is_tunnel(s) && !m->asleep)
+        if (m->is_realtime && !m->asleep)
             set_priority(m, &top_priority);
     }
 }
@@ -616,8 +622,7 @@ enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint
     h->out_max = max;
     gn_http_streams_enter(&h->streams, now_ms);
     gn_http_streams_turn(&h->streams);
-    if (h->has_had_tunnel)
-        promote_tunnels(h);
+    promote_realtime(h);
     while (!err && out->len < max) {
         const uint8_t *data = NULL;
         ssize_t n = nghttp2_session_mem_send(h->session, &data);

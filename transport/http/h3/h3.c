@@ -24,6 +24,8 @@ struct gn_h3 {
     uint64_t streams_seen;
     uint64_t drain_ms;
     uint64_t advanced_ms[NGHTTP3_URGENCY_LEVELS]; /* The time at which a response of each urgency last advanced. */
+    uint32_t realtime_urgency_max; /* The highest urgency number that a realtime response has had, or 0. */
+    uint32_t leading_urgency;      /* The urgency at which share_with_realtime last found the line occupied. */
     bool draining;
 };
 
@@ -81,10 +83,11 @@ static int on_trailer(nghttp3_conn *conn, int64_t id, int32_t token, nghttp3_rcb
 static int on_end_headers(nghttp3_conn *conn, int64_t id, int fin, void *user, void *stream_user)
 {
     const struct gn_h3_core *c = user;
+    struct gn_mux_stream *m = stream_user;
     nghttp3_pri priority;
-    if (nghttp3_conn_get_stream_priority(conn, &priority, id) == 0)
-        c->quic.set_urgency(c->quic.ctx, id, priority.urgency);
-    gn_mux_stream_begin(stream_user, "3", fin == 0);
+    m->urgency = nghttp3_conn_get_stream_priority(conn, &priority, id) == 0 ? priority.urgency : NGHTTP3_DEFAULT_URGENCY;
+    c->quic.set_urgency(c->quic.ctx, id, m->urgency);
+    gn_mux_stream_begin(m, "3", fin == 0);
     return 0;
 }
 
@@ -130,17 +133,10 @@ static int on_stream_close(nghttp3_conn *conn, int64_t id, uint64_t code, void *
 
 /* ---- Progress of the responses ---- */
 
-static uint32_t urgency_of(const struct gn_mux_stream *m)
-{
-    nghttp3_pri priority;
-    const int rv = nghttp3_conn_get_stream_priority(h3_of(m)->core.conn, &priority, m->id);
-    return rv == 0 ? priority.urgency : NGHTTP3_DEFAULT_URGENCY;
-}
-
 static void note_advance(struct gn_mux_stream *m, uint64_t now_ms)
 {
     m->advanced_ms = now_ms;
-    h3_of(m)->advanced_ms[urgency_of(m)] = now_ms;
+    h3_of(m)->advanced_ms[m->urgency] = now_ms;
 }
 
 /* On a slow line, QUIC sends from its own buffers for a long time before it accepts more data. */
@@ -148,7 +144,8 @@ static void note_acknowledgements(struct gn_h3 *h, uint64_t now_ms)
 {
     for (struct gn_http_stream *s = NULL; (s = gn_http_streams_next(&h->streams, s)) != NULL;) {
         struct gn_mux_stream *m = gn_http_stream_wire(s);
-        const uint64_t unacked = h->core.quic.unacked(h->core.quic.ctx, m->id);
+        uint64_t in_flight;
+        const uint64_t unacked = h->core.quic.unacked(h->core.quic.ctx, &in_flight, m->id);
         if (unacked != m->unacked)
             note_advance(m, now_ms);
         m->unacked = unacked;
@@ -160,9 +157,54 @@ static uint64_t h3_advanced_ms(const struct gn_http_stream *s)
 {
     const struct gn_mux_stream *m = gn_http_stream_wire(s);
     uint64_t latest = m->advanced_ms;
-    for (uint32_t urgency = urgency_of(m); urgency-- > 0;)
+    for (uint32_t urgency = m->urgency; urgency-- > 0;)
         latest = gn_max(latest, h3_of(m)->advanced_ms[urgency]);
     return latest;
+}
+
+/* ---- Realtime responses ---- */
+
+/* Returns true if the response is being sent and has more to send. One that its client has paused has nothing in flight. */
+static bool occupies_line(const struct gn_mux_stream *m)
+{
+    const struct gn_h3_quic *quic = &h3_of(m)->core.quic;
+    uint64_t in_flight;
+    const uint64_t unacked = quic->unacked(quic->ctx, &in_flight, m->id);
+    return in_flight > 0 && unacked > in_flight;
+}
+
+static void follow_leader(const struct gn_mux_stream *m)
+{
+    const struct gn_h3 *h = h3_of(m);
+    h->core.quic.set_urgency(h->core.quic.ctx, m->id, (uint32_t)gn_min(m->urgency, h->leading_urgency));
+}
+
+/* Lets the realtime responses take turns with the most urgent response that occupies the line. With a fixed urgency of
+ * 0, a busy one would hold back all others. */
+static void share_with_realtime(struct gn_h3 *h)
+{
+    uint32_t leading = h->realtime_urgency_max;
+    for (struct gn_http_stream *s = NULL; leading > 0 && (s = gn_http_streams_next(&h->streams, s)) != NULL;) {
+        const struct gn_mux_stream *m = gn_http_stream_wire(s);
+        if (m->urgency < leading && occupies_line(m))
+            leading = m->urgency;
+    }
+    if (leading == h->leading_urgency)
+        return;
+    h->leading_urgency = leading;
+    for (struct gn_http_stream *s = NULL; (s = gn_http_streams_next(&h->streams, s)) != NULL;) {
+        const struct gn_mux_stream *m = gn_http_stream_wire(s);
+        if (m->is_realtime)
+            follow_leader(m);
+    }
+}
+
+static void begin_realtime(struct gn_mux_stream *m)
+{
+    struct gn_h3 *h = h3_of(m);
+    m->is_realtime = true;
+    h->realtime_urgency_max = (uint32_t)gn_max(h->realtime_urgency_max, m->urgency);
+    follow_leader(m);
 }
 
 /* ---- Output ---- */
@@ -210,7 +252,7 @@ static enum gn_err start_h3_response(struct gn_http_stream *s, unsigned status, 
                                      uint64_t length)
 {
     static const nghttp3_data_reader body = {.read_data = on_read_data};
-    const struct gn_mux_stream *m = gn_http_stream_wire(s);
+    struct gn_mux_stream *m = gn_http_stream_wire(s);
     struct gn_mux_response response GN_UNFILLED;
     nghttp3_nv nv[GN_MUX_RESPONSE_MAX] GN_UNFILLED;
     enum gn_err err = gn_mux_response_head(&response, m, status, headers, length);
@@ -218,6 +260,8 @@ static enum gn_err start_h3_response(struct gn_http_stream *s, unsigned status, 
         return err;
     for (size_t i = 0; i < response.len; i++)
         nv[i] = gn_h3_core_nv(&response.fields[i]);
+    if (gn_mux_response_is_realtime(status, headers, length))
+        begin_realtime(m);
     int rv = nghttp3_conn_submit_response(h3_of(m)->core.conn, m->id, nv, response.len, &body);
     return rv == 0 || rv == NGHTTP3_ERR_STREAM_NOT_FOUND ? GN_OK : GN_E_NO_MEMORY;
 }
@@ -347,6 +391,7 @@ void gn_h3_event(struct gn_h3 *h, const struct gn_qengine_event *event, uint64_t
 void gn_h3_write(struct gn_h3 *h, uint64_t now_ms)
 {
     const uint64_t written = h->core.written;
+    share_with_realtime(h);
     gn_http_streams_enter(&h->streams, now_ms);
     do {
         gn_http_streams_turn(&h->streams);

@@ -23,11 +23,10 @@ static uint64_t quic_stream_room(void *ctx, int64_t stream)
     return gn_qengine_stream_room(c->quic, c->id, stream);
 }
 
-static uint64_t quic_stream_unacked(void *ctx, int64_t stream)
+static uint64_t quic_stream_unacked(void *ctx, uint64_t *in_flight, int64_t stream)
 {
     const struct gn_h3_quic_conn *c = ctx;
-    uint64_t in_flight;
-    return gn_qengine_stream_unacked(c->quic, &in_flight, c->id, stream);
+    return gn_qengine_stream_unacked(c->quic, in_flight, c->id, stream);
 }
 
 static void consume_quic_stream(void *ctx, int64_t stream, uint64_t len)

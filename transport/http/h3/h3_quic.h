@@ -18,7 +18,7 @@ struct gn_h3_quic {
     enum gn_err (*open)(void *ctx, int64_t *stream, bool oneway);
     enum gn_err (*write)(void *ctx, int64_t stream, const struct gn_slice *pieces, size_t len, bool fin);
     uint64_t (*room)(void *ctx, int64_t stream);
-    uint64_t (*unacked)(void *ctx, int64_t stream);
+    uint64_t (*unacked)(void *ctx, uint64_t *in_flight, int64_t stream);
     void (*consume)(void *ctx, int64_t stream, uint64_t len);
     void (*stop)(void *ctx, int64_t stream, uint64_t code);
     void (*reset)(void *ctx, int64_t stream, uint64_t code);

@@ -248,6 +248,16 @@ enum gn_err gn_mux_response_head(struct gn_mux_response *out, const struct gn_mu
     return GN_OK;
 }
 
+bool gn_mux_response_is_realtime(unsigned status, struct gn_http_headers headers, uint64_t length)
+{
+    static const char events[] = "text/event-stream";
+    if (length != GN_EXCHANGE_UNKNOWN)
+        return false;
+    const struct gn_http_header *type = gn_http_headers_find(headers, "content-type");
+    return status == 101 || (type && type->value.len >= sizeof events - 1 &&
+                             gn_http_slice_like(gn_slice_of(type->value.data, sizeof events - 1), events));
+}
+
 bool gn_mux_stream_write(struct gn_mux_stream *m, struct gn_slice data)
 {
     return gn_buffer_append(&m->out, m->all->config.alloc, data.data, data.len);

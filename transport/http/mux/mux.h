@@ -33,12 +33,14 @@ struct gn_mux_stream {
     struct gn_buffer cookies; /* All Cookie fields, joined into one value. */
     size_t head_cost;         /* Size of the header section as defined in RFC 9113 section 6.5.2. */
     bool head_too_big;
+    bool is_realtime;        /* See gn_mux_response_is_realtime. */
     bool asleep;             /* HTTP/2 only: nghttp2 found `out` empty and must be resumed after a write. */
     struct gn_buffer out;    /* Response bytes that have not been sent. */
     size_t lent;             /* Bytes at the start of `out` that nghttp3 is about to send. */
     struct gn_window window; /* HTTP/2 only: the receive window of the request body. */
     /* HTTP/3 only: QUIC's unacknowledged bytes at the last sweep, and the time at which the response last advanced. */
     uint64_t unacked, advanced_ms;
+    uint32_t urgency; /* HTTP/3 only: the urgency that the request asked for. */
 };
 
 /* Creates a stream. Returns NULL if memory runs out. */
@@ -70,6 +72,10 @@ struct gn_mux_response {
  * sent. */
 GN_MUST_CHECK enum gn_err gn_mux_response_head(struct gn_mux_response *out, const struct gn_mux_stream *m,
                                                unsigned status, struct gn_http_headers headers, uint64_t length);
+
+/* Returns true for a tunnel or an event stream. Such a response gets a share of the connection beside more urgent ones,
+ * because it would otherwise miss its heartbeat or overflow its queue (RFC 9218 section 10.1). */
+bool gn_mux_response_is_realtime(unsigned status, struct gn_http_headers headers, uint64_t length);
 
 /* Queues response bytes. Returns false if memory runs out. */
 bool gn_mux_stream_write(struct gn_mux_stream *m, struct gn_slice data);

@@ -596,6 +596,28 @@ static void a_tunnel_advances_during_an_urgent_download(void **)
     gn_h2_peer_finish(&p);
 }
 
+static void busy_event_streams_and_an_urgent_download_all_advance(void **)
+{
+    static const uint8_t backlog[1000000];
+    const struct gn_http_header type = gn_http_header_of("Content-Type", "text/event-stream");
+    size_t events[3];
+    start();
+    for (size_t i = 0; i < GN_ARRAY_LEN(events); i++) {
+        events[i] = gn_h2_peer_ask(&p, "GET", "/late", 0, NULL);
+        carry_one_frame();
+        assert_int_equal(nghttp2_session_set_local_window_size(p.client, 0, (int32_t)(2 * events[i] + 1), 1 << 30), 0);
+        assert_int_equal(gn_exchange_start(p.late, 200, (struct gn_http_headers){&type, 1}, GN_EXCHANGE_UNKNOWN), GN_OK);
+        assert_int_equal(gn_exchange_write(p.late, gn_slice_of(backlog, sizeof backlog)), GN_OK);
+    }
+    const size_t download = start_endless_download("u=0, i");
+    for (unsigned i = 0; i < 40; i++)
+        carry_one_frame();
+    for (size_t i = 0; i < GN_ARRAY_LEN(events); i++)
+        assert_true(p.streams[events[i]].got > 80000);
+    assert_true(p.streams[download].got > 80000);
+    gn_h2_peer_finish(&p);
+}
+
 static void tunnels_carry_bytes_both_ways(void **state)
 {
     static const char *const connect[] = {":authority", "a", ":protocol", "websocket", NULL};
@@ -829,6 +851,7 @@ int main(void)
         cmocka_unit_test(the_priority_field_orders_the_responses),
         cmocka_unit_test(a_response_that_waits_for_its_turn_does_not_time_out),
         cmocka_unit_test(a_tunnel_advances_during_an_urgent_download),
+        cmocka_unit_test(busy_event_streams_and_an_urgent_download_all_advance),
         cmocka_unit_test(tunnels_carry_bytes_both_ways),
         cmocka_unit_test(a_drain_lets_answers_finish),
         cmocka_unit_test(a_drain_asks_tunnels_to_end),

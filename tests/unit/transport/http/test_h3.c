@@ -273,6 +273,54 @@ static void a_response_that_waits_for_its_turn_does_not_time_out(void **)
     h3_pair_finish(p);
 }
 
+/* Starts an event stream on a line of 10 Mbit/s. The test then writes to p->late. */
+static struct h3_pair_ask *start_event_stream(struct h3_pair *p, uint64_t seed)
+{
+    const struct gn_http_header type = gn_http_header_of("Content-Type", "text/event-stream; charset=utf-8");
+    h3_pair_begin(p, seed);
+    p->quic.rate = 1250;
+    assert_true(h3_pair_start(p));
+    p->wanted = 32U << 20;
+    struct h3_pair_ask *events = h3_pair_ask(p, "GET", "/late", 0, NULL);
+    h3_pair_run(p, GN_MS(200));
+    assert_int_equal(gn_exchange_start(p->late, 200, (struct gn_http_headers){&type, 1}, GN_EXCHANGE_UNKNOWN), GN_OK);
+    return events;
+}
+
+static void an_event_stream_advances_during_an_urgent_download(void **)
+{
+    static const uint8_t event[20000];
+    struct h3_pair *p = &pair;
+    const struct h3_pair_ask *events = start_event_stream(p, 25);
+    const struct h3_pair_ask *urgent = h3_pair_ask(p, "GET", "/stream", 0, (const char *const[]){"priority", "u=0", NULL});
+    h3_pair_run(p, GN_SECONDS(1));
+    for (size_t i = 1; i <= 3; i++) {
+        assert_int_equal(gn_exchange_write(p->late, gn_slice_of(event, sizeof event)), GN_OK);
+        h3_pair_run(p, GN_MS(500));
+        assert_int_equal(events->got, i * sizeof event);
+    }
+    assert_true(urgent->got > 2000000 && !urgent->ended);
+    h3_pair_finish(p);
+}
+
+static void a_busy_event_stream_takes_turns_beside_a_paused_urgent_download(void **)
+{
+    static uint8_t backlog[8U << 20];
+    struct h3_pair *p = &pair;
+    const struct h3_pair_ask *events = start_event_stream(p, 26);
+    struct h3_pair_ask *urgent = h3_pair_ask(p, "GET", "/stream", 0, (const char *const[]){"priority", "u=0", NULL});
+    assert_int_equal(gn_exchange_write(p->late, gn_slice_of(backlog, sizeof backlog)), GN_OK);
+    run_with_sweeps(p, 1);
+    p->client->type->pause(&urgent->stream, true);
+    h3_pair_run(p, GN_SECONDS(1));
+    const struct h3_pair_ask *small = h3_pair_ask(p, "GET", "/hello", 0, NULL);
+    h3_pair_run(p, GN_MS(500));
+    assert_string_equal(small->body, "Hello, world!");
+    assert_in_range(events->got, 1000000, sizeof backlog - 1);
+    assert_false(urgent->ended);
+    h3_pair_finish(p);
+}
+
 static void an_unread_response_times_out_beside_others(void **)
 {
     struct h3_pair *p = start(23);
@@ -504,6 +552,8 @@ int main(void)
         cmocka_unit_test(a_head_request_gets_a_length_and_no_body),
         cmocka_unit_test(an_answer_304_has_no_body),
         cmocka_unit_test(a_response_that_waits_for_its_turn_does_not_time_out),
+        cmocka_unit_test(an_event_stream_advances_during_an_urgent_download),
+        cmocka_unit_test(a_busy_event_stream_takes_turns_beside_a_paused_urgent_download),
         cmocka_unit_test(an_unread_response_times_out_beside_others),
         cmocka_unit_test(a_cancellation_takes_effect_during_a_download),
         cmocka_unit_test(interim_answers_come_first),
