@@ -21,10 +21,14 @@
 #define SETTINGS_NO_RFC7540_PRIORITIES 9 /* Setting identifier from RFC 9218 section 2.1. */
 /* The driver stops reading when this many frames other than DATA wait. Each stream may have two of them. */
 #define QUEUED_FRAMES_MAX (2U * STREAMS_MAX)
+/* The length of a response's turn. With turns of one frame, the queues of a fast connection would not stay in the CPU's
+ * cache. */
+#define TURN_MS 10U
 
 /* Without a Priority field, responses take turns. RFC 9218 would finish them in order, but most programs send no such
  * field, and their small requests would then wait for a whole download. */
 static const nghttp2_extpri shared_priority = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
+static const nghttp2_extpri turn_priority = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY};
 static const nghttp2_extpri top_priority = {.urgency = NGHTTP2_EXTPRI_URGENCY_HIGH};
 
 struct gn_h2 {
@@ -40,7 +44,10 @@ struct gn_h2 {
     size_t out_max;
     uint32_t streams_max;
     size_t fields_max;
-    uint64_t data_sent_ms; /* The time at which the last DATA frame was written. */
+    uint64_t data_sent_ms;             /* The time at which the last DATA frame was written. */
+    struct gn_mux_stream *turn_holder; /* The response that has turn_priority, or NULL. */
+    int64_t turn_id;                   /* The stream that has or last had the turn. */
+    uint64_t turn_began_ms;
     bool has_had_realtime;
     bool has_sent_ordinary; /* A response that is not realtime has sent DATA since the last promotion. */
     bool draining;
@@ -61,6 +68,26 @@ static void set_priority(const struct gn_mux_stream *m, const nghttp2_extpri *pr
 {
     int rc = nghttp2_session_change_extpri_stream_priority(h2_of(m)->session, (int32_t)m->id, priority, 0);
     (void)rc; /* If memory ran out, the next read or write reports the error. */
+}
+
+/* Lets a response that has just sent a frame continue, unless another one has the turn. No response gets two turns in a
+ * row, because nghttp2 has already chosen its next frame when its turn expires. */
+static void offer_turn(struct gn_h2 *h, struct gn_mux_stream *m)
+{
+    if (h->turn_holder || m->id == h->turn_id || m->has_priority || m->out.len == 0 || h->streams.len == 1)
+        return;
+    h->turn_holder = m;
+    h->turn_id = m->id;
+    h->turn_began_ms = h->streams.now_ms;
+    set_priority(m, &turn_priority);
+}
+
+static void expire_turn(struct gn_h2 *h)
+{
+    if (!h->turn_holder || h->streams.now_ms - h->turn_began_ms < TURN_MS)
+        return;
+    set_priority(h->turn_holder, &shared_priority);
+    h->turn_holder = NULL;
 }
 
 /* ---- nghttp2 callbacks ---- */
@@ -111,6 +138,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const
     const struct gn_slice n = gn_slice_of(name, name_len), v = gn_slice_of(value, value_len);
     if (!m)
         return 0;
+    m->has_priority |= gn_http_slice_is(n, "priority");
     enum gn_err err = frame->headers.cat == NGHTTP2_HCAT_REQUEST ? gn_mux_stream_field(m, &h->waste, n, v)
                                                                  : gn_mux_stream_trailer(m, &h->waste, n, v);
     if (err == GN_E_LIMIT && nghttp2_session_terminate_session(session, NGHTTP2_ENHANCE_YOUR_CALM) != 0)
@@ -200,6 +228,8 @@ static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *u
         return on_reset_sent(user, frame->rst_stream.error_code);
     if (m && frame->hd.type == NGHTTP2_DATA && m->is_realtime)
         set_priority(m, &shared_priority); /* It has had the frame that promote_realtime grants. */
+    else if (m && frame->hd.type == NGHTTP2_DATA)
+        offer_turn(user, m);
     if (!m || !ends || gn_http_stream_request(m->s) >= GN_REQUEST_COMPLETE)
         return 0;
     if (gn_http_stream_is_tunnel(m->s))
@@ -221,9 +251,12 @@ static int on_not_sent(nghttp2_session *session, const nghttp2_frame *frame, int
 
 static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t code, void *user)
 {
-    struct gn_mux_stream *m = find_h2_stream(user, id);
+    struct gn_h2 *h = user;
+    struct gn_mux_stream *m = find_h2_stream(h, id);
     (void)session;
-    ((struct gn_h2 *)user)->last = NULL;
+    h->last = NULL;
+    if (m == h->turn_holder)
+        h->turn_holder = NULL;
     if (m)
         gn_mux_stream_free(m, code == NGHTTP2_NO_ERROR && gn_http_stream_has_ended(m->s) && m->out.len == 0);
     return 0;
@@ -622,6 +655,7 @@ enum gn_err gn_h2_write(struct gn_h2 *h, struct gn_buffer *out, size_t max, uint
     h->out_max = max;
     gn_http_streams_enter(&h->streams, now_ms);
     gn_http_streams_turn(&h->streams);
+    expire_turn(h);
     promote_realtime(h);
     while (!err && out->len < max) {
         const uint8_t *data = NULL;

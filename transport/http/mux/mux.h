@@ -34,6 +34,7 @@ struct gn_mux_stream {
     size_t head_cost;         /* Size of the header section as defined in RFC 9113 section 6.5.2. */
     bool head_too_big;
     bool is_realtime;        /* See gn_mux_response_is_realtime. */
+    bool has_priority;       /* HTTP/2 only: the request has a Priority field. */
     bool asleep;             /* HTTP/2 only: nghttp2 found `out` empty and must be resumed after a write. */
     struct gn_buffer out;    /* Response bytes that have not been sent. */
     size_t lent;             /* Bytes at the start of `out` that nghttp3 is about to send. */

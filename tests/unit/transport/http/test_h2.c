@@ -606,7 +606,8 @@ static void busy_event_streams_and_an_urgent_download_all_advance(void **)
         events[i] = gn_h2_peer_ask(&p, "GET", "/late", 0, NULL);
         carry_one_frame();
         assert_int_equal(nghttp2_session_set_local_window_size(p.client, 0, (int32_t)(2 * events[i] + 1), 1 << 30), 0);
-        assert_int_equal(gn_exchange_start(p.late, 200, (struct gn_http_headers){&type, 1}, GN_EXCHANGE_UNKNOWN), GN_OK);
+        assert_int_equal(gn_exchange_start(p.late, 200, (struct gn_http_headers){&type, 1}, GN_EXCHANGE_UNKNOWN),
+                         GN_OK);
         assert_int_equal(gn_exchange_write(p.late, gn_slice_of(backlog, sizeof backlog)), GN_OK);
     }
     const size_t download = start_endless_download("u=0, i");
@@ -615,6 +616,35 @@ static void busy_event_streams_and_an_urgent_download_all_advance(void **)
     for (size_t i = 0; i < GN_ARRAY_LEN(events); i++)
         assert_true(p.streams[events[i]].got > 80000);
     assert_true(p.streams[download].got > 80000);
+    gn_h2_peer_finish(&p);
+}
+
+static void responses_without_a_priority_take_equal_turns_of_several_frames(void **)
+{
+    static const uint8_t body[2000000];
+    size_t switches = 0, last = 0;
+    start();
+    assert_int_equal(nghttp2_session_set_local_window_size(p.client, 0, 0, 1 << 30), 0);
+    struct gn_exchange *exchanges[3];
+    for (size_t i = 0; i < GN_ARRAY_LEN(exchanges); i++) {
+        assert_int_equal(gn_h2_peer_ask(&p, "GET", "/late", 0, NULL), i);
+        carry_one_frame();
+        assert_int_equal(nghttp2_session_set_local_window_size(p.client, 0, (int32_t)(2 * i + 1), 1 << 30), 0);
+        exchanges[i] = p.late;
+    }
+    for (size_t i = 0; i < GN_ARRAY_LEN(exchanges); i++)
+        gn_exchange_respond(exchanges[i], 200, (struct gn_http_headers){}, gn_slice_of(body, sizeof body));
+    for (; p.now_ms < 200; p.now_ms++) {
+        const size_t before = p.streams[last].got;
+        carry_one_frame();
+        if (p.streams[last].got == before) {
+            last = (last + 1) % GN_ARRAY_LEN(exchanges);
+            switches++;
+        }
+    }
+    assert_in_range(switches, 15, 60);
+    for (size_t i = 0; i < GN_ARRAY_LEN(exchanges); i++)
+        assert_in_range(p.streams[i].got, 850000, 1300000);
     gn_h2_peer_finish(&p);
 }
 
@@ -852,6 +882,7 @@ int main(void)
         cmocka_unit_test(a_response_that_waits_for_its_turn_does_not_time_out),
         cmocka_unit_test(a_tunnel_advances_during_an_urgent_download),
         cmocka_unit_test(busy_event_streams_and_an_urgent_download_all_advance),
+        cmocka_unit_test(responses_without_a_priority_take_equal_turns_of_several_frames),
         cmocka_unit_test(tunnels_carry_bytes_both_ways),
         cmocka_unit_test(a_drain_lets_answers_finish),
         cmocka_unit_test(a_drain_asks_tunnels_to_end),

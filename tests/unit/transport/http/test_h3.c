@@ -292,7 +292,8 @@ static void an_event_stream_advances_during_an_urgent_download(void **)
     static const uint8_t event[20000];
     struct h3_pair *p = &pair;
     const struct h3_pair_ask *events = start_event_stream(p, 25);
-    const struct h3_pair_ask *urgent = h3_pair_ask(p, "GET", "/stream", 0, (const char *const[]){"priority", "u=0", NULL});
+    const struct h3_pair_ask *urgent =
+        h3_pair_ask(p, "GET", "/stream", 0, (const char *const[]){"priority", "u=0", NULL});
     h3_pair_run(p, GN_SECONDS(1));
     for (size_t i = 1; i <= 3; i++) {
         assert_int_equal(gn_exchange_write(p->late, gn_slice_of(event, sizeof event)), GN_OK);
