@@ -85,7 +85,8 @@ static int on_end_headers(nghttp3_conn *conn, int64_t id, int fin, void *user, v
     const struct gn_h3_core *c = user;
     struct gn_mux_stream *m = stream_user;
     nghttp3_pri priority;
-    m->urgency = nghttp3_conn_get_stream_priority(conn, &priority, id) == 0 ? priority.urgency : NGHTTP3_DEFAULT_URGENCY;
+    m->urgency =
+        nghttp3_conn_get_stream_priority(conn, &priority, id) == 0 ? priority.urgency : NGHTTP3_DEFAULT_URGENCY;
     c->quic.set_urgency(c->quic.ctx, id, m->urgency);
     gn_mux_stream_begin(m, "3", fin == 0);
     return 0;
@@ -164,7 +165,8 @@ static uint64_t h3_advanced_ms(const struct gn_http_stream *s)
 
 /* ---- Realtime responses ---- */
 
-/* Returns true if the response is being sent and has more to send. One that its client has paused has nothing in flight. */
+/* Returns true if the response is being sent and has more to send. One that its client has paused has nothing in
+ * flight. */
 static bool occupies_line(const struct gn_mux_stream *m)
 {
     const struct gn_h3_quic *quic = &h3_of(m)->core.quic;

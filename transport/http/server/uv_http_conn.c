@@ -95,7 +95,8 @@ struct conn {
     struct gn_addr peer;
     uint64_t unacknowledged; /* The length of the socket's send queue when the receipts were last checked. */
     uint64_t rate_since_ms, rate_since_written; /* The time and `written` when the rate was last measured. */
-    unsigned probe_s;                           /* The shortest time of a strict gn_uv_http_socket_probe, or 0. */
+    uint64_t acknowledged; /* HTTP/2 only: the bytes that the client had acknowledged at the last timeout check. */
+    unsigned probe_s;      /* The shortest time of a strict gn_uv_http_socket_probe, or 0. */
     bool is_unix;
     bool may_skip_tls; /* The first byte decides whether the connection uses TLS, and has not arrived yet. */
     /* True if the connection was accepted although connections_max was reached. While the server is full, it serves
@@ -981,6 +982,16 @@ static void sweep_http2(struct conn *c, uint64_t now)
     enqueue_conn(c);
 }
 
+/* After limit_unsent has lowered its limit, the socket accepts nothing until it has sent what it holds, which can be
+ * megabytes. Only the acknowledgements then show that a slow client still reads. */
+static void note_acknowledgements(struct conn *c, uint64_t now)
+{
+    const uint64_t acknowledged = c->written + c->flight.len + c->out.bytes.len - conn_backlog(c);
+    if (acknowledged > c->acknowledged)
+        c->progress_ms = now;
+    c->acknowledged = acknowledged;
+}
+
 static void sweep_conn(struct conn *c, uint64_t now)
 {
     const struct gn_uv_http_server_config *config = &c->base->config;
@@ -996,6 +1007,8 @@ static void sweep_conn(struct conn *c, uint64_t now)
         if (left < c->flight_left)
             c->progress_ms = now;
         c->flight_left = left < c->flight_left ? left : c->flight_left;
+        if (c->phase == HTTP_2)
+            note_acknowledgements(c, now);
     }
     if (timeout > 0 && now - c->progress_ms >= timeout) {
         c->base->counters.timeouts += c->phase != LINGERING;
