@@ -70,8 +70,8 @@ static void set_priority(const struct gn_mux_stream *m, const nghttp2_extpri *pr
     (void)rc; /* If memory ran out, the next read or write reports the error. */
 }
 
-/* Lets a response that has just sent a frame continue, unless another one has the turn. No response gets two turns in a
- * row, because nghttp2 has already chosen its next frame when its turn expires. */
+/* Lets a response that has just sent a frame continue, unless another response has the turn. No response has two
+ * consecutive turns, because nghttp2 has already chosen its next frame when its turn expires. */
 static void offer_turn(struct gn_h2 *h, struct gn_mux_stream *m)
 {
     if (h->turn_holder || m->id == h->turn_id || m->has_priority || m->out.len == 0 || h->streams.len == 1)
