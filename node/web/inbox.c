@@ -117,14 +117,18 @@ static void forget_batch(const struct gn_web_inbox *in, struct gn_web_batch *b)
     release_if_ended(in, b);
 }
 
-/* Frees the lists that have been continued. Forgets the oldest batches if the rest has more files than one list. */
+/* Frees the lists that have been continued, and forgets the oldest batches if the rest exceeds the limits of one list.
+ * All clients without a cookie count as one visitor, so only the next list may continue the batch of such a client. */
 static void trim_remembered(const struct gn_web_inbox *in)
 {
-    size_t files = 0;
+    size_t files = 0, bytes = 0;
     for (size_t i = in->len; i-- > 0;) {
         struct gn_web_batch *b = in->batches[i];
-        files += is_remembered(b) ? b->selection.len : 0U;
-        if (b->state > GN_WEB_BATCH_DONE && (!is_remembered(b) || files > GN_WEB_SELECTION_FILES_MAX))
+        const bool is_useful = is_remembered(b) && b->visitor[0] != '\0';
+        files += is_useful ? b->selection.len : 0U;
+        bytes += is_useful ? b->selection.text_len : 0U;
+        const bool fits = files <= GN_WEB_SELECTION_FILES_MAX && bytes <= GN_WEB_SELECTION_BYTES_MAX;
+        if (b->state > GN_WEB_BATCH_DONE && !(is_useful && fits))
             forget_batch(in, b);
     }
 }

@@ -122,7 +122,7 @@ enum gn_err gn_web_selection_decode(struct gn_web_selection *out, const char **w
 {
     struct gn_map folders;
     size_t lines = 0;
-    *out = (struct gn_web_selection){.files = NULL};
+    *out = (struct gn_web_selection){.text_len = text.len};
     for (struct gn_slice rest = text; rest.len > 0; lines++)
         (void)split_at(&rest, '\n');
     *why = lines == 0 ? "The list of files is empty." : "One upload can have at most 100000 files.";

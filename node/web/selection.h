@@ -49,6 +49,7 @@ struct gn_web_selection {
     struct gn_web_file *files;
     struct gn_web_root *roots;
     size_t len, roots_len;
+    size_t text_len; /* The size of the encoded list. */
     uint64_t total;
     uint64_t folders; /* An upper bound for the number of folders. */
 };

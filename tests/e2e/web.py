@@ -379,6 +379,27 @@ def other_uploads_do_not_make_the_receiver_forget_a_cancelled_one():
         interrupt(alice, process, 0, "received in 8 files")
 
 
+def remembered_uploads_belong_to_one_visitor_and_are_bounded():
+    with computer({}) as alice:
+        process, url = alice.host("receive", "--web", "--yes", "--many", "-o", "in", *LOOPBACK)
+
+        def give_up(visitor, name, *others):
+            """Sends only the first file, and then another list."""
+            visitor.put(visitor.announce([(name, 1), *((other, 1) for other in others)])["batch"], 0, b"1")
+            visitor.upload([("note", b"")])
+
+        owner = Visitor(url).enter()
+        for name, first, second in ("a", owner, Visitor(url).enter()), ("b", Visitor(url), Visitor(url)):
+            give_up(first, name, "missing")
+            second.upload([(name, b"2")])
+            check(read_tree(alice.home / "in").get(f"{name} (2)") == b"2", f"the file {name} of another visitor was skipped")
+        for name in "cde":  # Each list has 3 MB.
+            give_up(owner, name, *(f"rest-{name}/{number}/" + "/".join(["x" * 250] * 12) for number in range(1000)))
+        stored = json.loads(owner.ask("GET", "batches").body)
+        check(len(stored) == 2, f"the receiver should remember the last two lists: {stored}")
+        interrupt(alice, process, 1, "3002 accepted files did not arrive")
+
+
 def an_upload_resumes_and_cannot_exceed_its_size():
     data = random.randbytes(300000)
     with computer() as alice:
@@ -701,7 +722,7 @@ main(the_printed_curl_commands_fetch_the_files, a_file_that_changed_with_the_sam
      secrets_stay_out_and_tls_uses_the_stated_certificate, slips_are_refused_before_a_link_is_printed,
      plain_http_on_an_encrypted_link_is_redirected_and_gets_no_file,
      an_upload_stays_in_its_folder_and_replaces_nothing, an_upload_resumes_and_cannot_exceed_its_size,
-     other_uploads_do_not_make_the_receiver_forget_a_cancelled_one,
+     other_uploads_do_not_make_the_receiver_forget_a_cancelled_one, remembered_uploads_belong_to_one_visitor_and_are_bounded,
      folders_and_stalled_uploads_cannot_exceed_the_size, a_visitor_can_neither_see_nor_cancel_the_uploads_of_others,
      nothing_is_stored_before_the_user_agrees, an_upload_cannot_fill_the_disk, a_gateway_serves_only_allowed_peers_and_ticket_holders,
      a_gateway_explains_a_silent_sender_forgets_a_closed_link_and_stops_during_a_download)
