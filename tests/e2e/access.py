@@ -410,4 +410,4 @@ main(a_member_refuses_the_network_key_of_a_device_that_the_owner_has_removed,
      named_and_invited_members_get_the_key_and_a_copied_ticket_does_not, a_removal_finds_a_device_that_got_the_key_from_another_member,
      a_running_transfer_ends_and_the_device_cannot_rotate_the_key, a_restored_node_repeats_a_removal_before_it_serves_data,
      the_plan_names_a_lost_majority_and_doctor_the_members_that_were_left_out,
-         leaving_out_an_unreachable_member_needs_no_consent)
+     leaving_out_an_unreachable_member_needs_no_consent)
