@@ -110,6 +110,9 @@ export function takeEndReason() {
   return reason;
 }
 
+// Returns true between a logout and the reload that follows it.
+export const hasLoggedOut = () => sessionStorage.getItem(ENDED) === LOGGED_OUT;
+
 // Ends the sessions of all tabs, because any other tab would log this one in again.
 export function logout() {
   localStorage.setItem(LAST_LOGOUT, Date.now());

@@ -31,9 +31,10 @@ export function save(value, name) {
 }
 
 class Editor {
-  // `usual` is the hint for an empty expiry time. The owner sets `onSaved`, which is called after every write, even after a version conflict.
-  constructor(path, usual) {
-    this.path = path;
+  // The owner sets `onSaved`, which is called after every write, even after a version conflict.
+  constructor(space) {
+    const usual = space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.";
+    this.path = `/v1/kv/${space}`;
     this.key = h("input", { type: "text", required: true, spellcheck: "false", autocomplete: "off" });
     this.value = h("textarea", { rows: 4, spellcheck: "false" });
     this.file = h("input", { type: "file", onchange: () => {
@@ -57,7 +58,7 @@ class Editor {
   }
 
   isEdited() {
-    return this.file.files.length > 0 || this.value.value !== (this.old?.shown ?? "");
+    return this.file.files.length > 0 || this.value.value !== (this.old?.words ?? "").replace(/\r\n?/g, "\n"); // A text area has only LF.
   }
 
   async save() {
@@ -103,28 +104,44 @@ class Editor {
     }
     if (this.isEdited() && !confirm(`Discard the unsaved value${this.key.value && ` of ${this.key.value}`}?`)) return;
     const expires = response.headers.get("X-Ghost-Expires") * 1000;
-    this.file.value = "";
-    this.value.disabled = false;
-    this.key.value = key;
-    this.key.readOnly = true;
-    this.value.value = words;
-    this.expires.valueAsNumber = expires ? expires - new Date(expires).getTimezoneOffset() * 60000 : NaN;
-    this.old = { words, shown: this.value.value, version: response.headers.get("ETag") };
-    if (!this.value.readOnly) {
-      this.cancel.hidden = false;
-      text(this.heading, `Change ${key}`);
-    }
+    this.fill({ key, value: words, expires: expires ? expires - new Date(expires).getTimezoneOffset() * 60000 : null,
+      old: { words, version: response.headers.get("ETag") } });
     this.value.focus();
+  }
+
+  // Returns the argument for `fill` that restores the form, apart from a chosen file.
+  draft() {
+    return { key: this.key.value, value: this.value.value, expires: this.expires.valueAsNumber || null, old: this.old };
+  }
+
+  // `old` is the stored value and its version, or null for a new key.
+  fill({ key, value, expires, old }) {
+    this.clear();
+    this.old = old;
+    this.key.value = key;
+    this.value.value = value;
+    this.expires.valueAsNumber = expires ?? NaN;
+    this.key.readOnly = Boolean(old);
+    this.cancel.hidden = !old || this.value.readOnly;
+    text(this.heading, this.value.readOnly ? "Value" : old ? `Change ${key}` : "Set a key");
   }
 }
 
 // The editor of each space keeps its unsaved value while the user looks at another space or page.
 const editors = new Map();
-addEventListener("beforeunload", (event) => api.isLoggedIn() && [...editors.values()].some((editor) => editor.isEdited()) && event.preventDefault());
+const listEdited = () => [...editors].filter(([, editor]) => editor.isEdited());
+addEventListener("beforeunload", (event) => api.isLoggedIn() && listEdited().length > 0 && event.preventDefault());
+
+// The end of a session reloads the page without a question, so the tab keeps the drafts for the next login.
+const DRAFTS = "ghostnet.drafts";
+addEventListener("pagehide", () => {
+  if (!api.isLoggedIn() && !api.hasLoggedOut()) sessionStorage.setItem(DRAFTS, JSON.stringify(listEdited().map(([space, editor]) => [space, editor.draft()])));
+});
+for (const [space, draft] of JSON.parse(sessionStorage.getItem(DRAFTS)) ?? []) editorOf(space, true).fill(draft);
+sessionStorage.removeItem(DRAFTS);
 
 function editorOf(space, writable) {
-  const usual = space === "own" ? "Leave empty to use the node's time to live, which is two hours by default." : "Leave empty for a key that never expires.";
-  if (!writable || !editors.get(space)?.isEdited()) editors.set(space, new Editor(`/v1/kv/${space}`, usual));
+  if (!writable || !editors.get(space)?.isEdited()) editors.set(space, new Editor(space));
   if (!writable) editors.get(space).readOnly();
   return editors.get(space);
 }
@@ -162,7 +179,7 @@ export function keys(space, empty, selection, writable = true, changes = null) {
       }));
       return h("span", { class: "actions" }, open, writable && remove);
     } },
-  ], (e) => e.key, "cards");
+  ], (e) => e.key, "cards sortable");
   const none = h("p", { class: "empty", hidden: true });
   const reload = () => load().catch((error) => toast(sentence(error.message), true));
   const begin = selection.bind("prefix", h("input", { type: "search", spellcheck: "false", autocomplete: "off", oninput: reload })), filter = field("Key prefix", begin);

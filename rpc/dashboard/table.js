@@ -7,7 +7,7 @@ import { h, text, attribute, keyed } from "./dom.js";
 // The kind "number" aligns right, "most" takes the remaining width, "wrap" allows several lines, and "extra" is hidden on phones.
 // If `name` is empty, screen readers announce `label`, or "Actions".
 export class Table {
-  // If `cards` is "cards", phones show each row as a block, so that no column is cut off.
+  // If `cards` is "cards", phones show each row as a block, so that no column is cut off. "cards sortable" also keeps the headers.
   constructor(caption, columns, key, cards = "") {
     Object.assign(this, { columns, key, by: 0, down: false, most: Infinity, rows: [] });
     this.body = h("tbody");

@@ -91,6 +91,16 @@ async function aLongKeyLeavesTheEditorOnTheScreen() {
   await tab.inspect("long-key");
 }
 
+async function keysCanBeSortedOnAPhone() {
+  const space = await newSpace("sorted");
+  await write(space, { first: "a long value", second: "short" });
+  const tab = await openTab(node, `/spaces?id=${space}`), table = tab.page.getByRole("group", { name: "Keys", exact: true });
+  await tab.page.setViewportSize({ width: 375, height: 812 });
+  await table.locator("tbody tr:first-child").getByText("first").waitFor();
+  await tab.click("Size", table);
+  await table.locator("tbody tr:first-child").getByText("second").waitFor();
+}
+
 async function theEditorKeepsUnsavedTextAndLineEndings() {
   const space = await newSpace("drafts");
   await write(space, { mixed: "a\r\nb\nc\rd\n\r\ne\r\nf", second: "2" });
@@ -466,7 +476,7 @@ async function aDeviceIsPairedWithACode() {
 
 await runChecks(aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
   theEditorKeepsUnsavedTextAndLineEndings, omittedFilesStayListedUntilTheShareEnds, anUnsharedFolderCloses, aRevokedTokenLeavesTheScreen,
-  aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, aLargeBusySpaceIsNotListedAgainAndAgain,
+  keysCanBeSortedOnAPhone, aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, aLargeBusySpaceIsNotListedAgainAndAgain,
   latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic, aLinkCannotRedirectAMessage,
   aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
   aFailedDownloadShowsTheReason, aReloadKeepsTheOpenFolderAndThePeers, largeDirectoriesAreSortedBeforeTheyAreCut,

@@ -64,18 +64,31 @@ async function anExpiredTokenOrLinkIsCalledExpired() {
   await showsReason(tab, /^The login link has expired\./);
 }
 
-async function aLoginThatExpiresOnAnOpenPageSavesNothing() {
+async function aDraftOutlastsAnExpiredLoginButNotALogout() {
   const { id } = await node.ask("POST", "/v1/spaces", {}), tab = await openSecurely(node.token);
+  const value = tab.page.locator(".editor").getByLabel("Value"), stored = () => node.run("kv", "get", "--space", id, "late");
+  async function logInAgain() {
+    await tab.page.getByLabel("Or paste the token").fill(node.token);
+    await tab.click("Open the dashboard");
+  }
+  node.run("kv", "put", "--space", id, "late", "old\r\ntext");
   await tab.page.goto(`${node.tls}/#/spaces?id=${id}`);
-  await tab.page.locator(".editor").getByLabel("Key").fill("late");
-  await tab.page.locator(".editor").getByLabel("Value").fill("value");
+  await tab.click("Edit late");
+  await tab.sees("Change late");
+  await value.fill("new\ntext");
   advanceNode(25 * HOUR);
   await tab.button("Save").click({ timeout: 1000 }).catch(() => {}); // One of the page's own requests may notice the expiry first.
   await showsReason(tab, "The session has expired.");
-  assert.deepEqual([(await node.ask("GET", `/v1/kv/${id}`)).entries, tab.questions], [[], []]);
-  await tab.page.getByLabel("Or paste the token").fill(node.token);
-  await tab.click("Open the dashboard");
-  await tab.sees(`Keys of ${id.slice(0, 8)}`);
+  assert.deepEqual([stored(), tab.questions], ["old\r\ntext", []]);
+  await logInAgain();
+  assert.equal(await value.inputValue(), "new\ntext");
+  await tab.click("Save");
+  await tab.sees("Saved late.");
+  assert.deepEqual([stored(), tab.questions], ["new\r\ntext", []]);
+  await value.fill("private");
+  await tab.click("Log out");
+  await logInAgain();
+  assert.equal(await value.inputValue(), "");
 }
 
 async function aSessionIsRenewedUntilItsWeekEnds() {
@@ -98,4 +111,4 @@ async function aSessionIsRenewedUntilItsWeekEnds() {
 }
 
 await runChecks(aLoginLinkWorksOverHttps, logoutEndsTheSessionsOfAllTabs, aRevokedTokenIsNamedAsTheReason, anExpiredTokenOrLinkIsCalledExpired,
-  aLoginThatExpiresOnAnOpenPageSavesNothing, aSessionIsRenewedUntilItsWeekEnds);
+  aDraftOutlastsAnExpiredLoginButNotALogout, aSessionIsRenewedUntilItsWeekEnds);
