@@ -53,7 +53,8 @@ struct gn_quic_handler {
     /* Called exactly once for each stream, before the on_close of its connection. `end->err` is one of these:
      * - GN_OK: all data has arrived in both directions.
      * - GN_E_CANCELLED: this side has reset or stopped the stream.
-     * - GN_E_REFUSED: the peer has reset or stopped the stream. A reset by the peer ends both directions.
+     * - GN_E_REFUSED: the peer has reset or stopped the stream. A reset by the peer ends both directions, but a
+     * closing connection still delivers the stream.
      * - GN_E_CLOSED: the connection has ended first. */
     void (*on_stream_close)(struct gn_quic_stream *s, const struct gn_quic_end *end);
     /* The peer allows more streams after gn_quic_stream_open has returned GN_E_FULL. */
@@ -69,7 +70,8 @@ struct gn_quic_handler {
      * - GN_E_REFUSED: the handshake failed for another reason. If a server rejects a client's certificate, the client
      * gets this error after on_open.
      * - GN_E_TIMEOUT: the peer did not respond, or did not acknowledge the data of a closing connection.
-     * - GN_E_CLOSED: the peer has restarted or failed, or has closed before it acknowledged that data.
+     * - GN_E_CLOSED: the peer has restarted or failed, or has closed or stopped reading before it acknowledged that
+     * data.
      * - GN_E_MALFORMED: the peer has violated the protocol.
      * - GN_E_NO_MEMORY, or another failure of this side. */
     void (*on_close)(struct gn_quic_connection *c, const struct gn_quic_end *end);
@@ -94,7 +96,7 @@ struct gn_quic_endpoint_config {
      * default is 128. */
     uint32_t streams_max;
     /* A connection ends if the peer is silent for this long. A client keeps its connections alive, so this timeout
-     * detects only dead peers. The default is 30 s. */
+     * detects only dead peers. The default is 30 s, and the maximum is 24 hours. */
     gn_time_us idle_timeout_us;
     gn_time_us handshake_timeout_us; /* It includes the lookup of the host name. The default is 10 s. */
     void *reserved[8];               /* Must be NULL. */
@@ -166,9 +168,9 @@ GN_EXPORT GN_MUST_CHECK enum gn_err gn_quic_send_datagram(struct gn_quic_connect
 
 /* ---- Streams ---- */
 
-/* Opens a stream, of which the peer learns with the first write. Only this side writes to a `oneway` stream. Returns
- * GN_E_FULL if the peer allows no more streams, in which case on_more_streams follows when it does. Returns GN_E_AGAIN
- * before on_open, GN_E_CLOSED if the connection is closing, or GN_E_NO_MEMORY. */
+/* Opens a stream, of which the peer learns no later than with the first write. Only this side writes to a `oneway`
+ * stream. Returns GN_E_FULL if the peer allows no more streams, in which case on_more_streams follows when it does.
+ * Returns GN_E_AGAIN before on_open, GN_E_CLOSED if the connection is closing, or GN_E_NO_MEMORY. */
 GN_EXPORT GN_MUST_CHECK enum gn_err gn_quic_stream_open(struct gn_quic_stream **out, struct gn_quic_connection *c,
                                                         bool oneway, void *app);
 /* Queues a copy of `data`, and ends this side of the stream if `last` is true. If the stream has any room, it accepts a

@@ -282,10 +282,14 @@ static void on_attempt_closed(struct dial *d, const struct gn_qengine_event *eve
 static void on_conn_closed(struct gn_quic_connection *c, const struct gn_qengine_event *event)
 {
     const bool is_own = event->err == GN_E_CANCELLED;
-    const struct gn_quic_end end = {.err = is_own ? GN_OK : event->err,
-                                    .code = is_own ? c->streams.close_code : event->app_error,
-                                    .why = describe_close(event, c->streams.is_closing)};
+    struct gn_quic_end end = {.err = is_own ? GN_OK : event->err,
+                              .code = is_own ? c->streams.close_code : event->app_error,
+                              .why = describe_close(event, c->streams.is_closing)};
 
+    if (end.err == GN_OK && c->streams.has_refused_data) {
+        end.err = GN_E_CLOSED;
+        end.why = "the peer stopped reading before it acknowledged all data";
+    }
     end_connection(c, &end);
 }
 

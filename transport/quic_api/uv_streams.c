@@ -18,6 +18,7 @@ struct gn_quic_stream {
     /* True from the write that used up the room until on_room. The engine's limit also changes between writes, which
      * must not make a write fail after the application has seen room. */
     bool is_full;
+    bool has_written_last;
     bool is_reading; /* True until the peer's direction has ended. */
     struct gn_quic_end end;
 };
@@ -156,12 +157,18 @@ static void on_peer_reset(struct gn_quic_stream *s, uint64_t code)
     record_end(s, GN_E_REFUSED, code, "the peer reset the stream");
     s->is_reading = false;
     s->write_err = s->write_err ? s->write_err : GN_E_REFUSED;
-    (void)gn_qengine_stream_reset(engine_of(s), s->all->conn, s->id, code);
+    /* A closing connection has already reset its unfinished streams, and must still deliver the others. */
+    if (!s->all->is_closing) {
+        (void)gn_qengine_stream_reset(engine_of(s), s->all->conn, s->id, code);
+    }
 }
 
 static void on_peer_stop(struct gn_quic_stream *s, uint64_t code)
 {
     record_end(s, GN_E_REFUSED, code, "the peer stopped reading the stream");
+    if (s->all->is_closing && s->has_written_last) {
+        s->all->has_refused_data = true;
+    }
     if (s->write_err == GN_OK) {
         s->write_err = GN_E_REFUSED;
         report_room(s);
@@ -212,6 +219,7 @@ enum gn_err gn_quic_stream_write(struct gn_quic_stream *s, struct gn_slice data,
     }
     s->all->bytes_written += data.len;
     if (last) {
+        s->has_written_last = true;
         s->write_err = GN_E_INVALID;
     } else if (data.len > 0) {
         s->is_full = gn_qengine_stream_room(engine_of(s), s->all->conn, s->id) == 0;

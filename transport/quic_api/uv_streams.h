@@ -17,7 +17,8 @@ struct gn_quic_streams {
     size_t len;
     uint64_t bytes_written, bytes_received;
     bool is_server;
-    bool is_closing; /* True if the streams accept no more writes. */
+    bool is_closing;       /* True if the streams accept no more writes. */
+    bool has_refused_data; /* True if the peer has stopped a stream that the close had to deliver. */
     uint64_t close_code;
 };
 

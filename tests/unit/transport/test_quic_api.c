@@ -458,6 +458,31 @@ static void a_close_with_undelivered_data_reports_an_error(void **)
     }
 }
 
+static void a_close_succeeds_only_if_an_ended_stream_survives_the_peers_reset(void **)
+{
+    enum { PEER_CLOSES, PEER_ABORTS, PEER_ONLY_RESETS, REACTIONS };
+    for (unsigned reaction = 0; reaction < REACTIONS; reaction++) {
+        begin();
+        server.pauses_first_stream = true;
+        connect_both();
+        (void)send_stream(&client, 2 * MB, true, false);
+        gn_quic_connection_close(client.connection, 0, NULL);
+        RUN_UNTIL(server.streams == 1);
+        if (reaction == PEER_CLOSES) {
+            gn_quic_connection_close(server.connection, 0, NULL);
+        } else if (reaction == PEER_ABORTS) {
+            gn_quic_stream_abort(server.records[0].stream, 5);
+        } else {
+            gn_quic_stream_reset(server.records[0].stream, 5);
+            gn_quic_stream_pause(server.records[0].stream, false);
+        }
+        RUN_UNTIL(client.closes == 1 && server.closes == 1);
+        assert_int_equal(client.end.err, reaction == PEER_ONLY_RESETS ? GN_OK : GN_E_CLOSED);
+        assert_int_equal(server.records[0].has_last, reaction == PEER_ONLY_RESETS);
+        finish();
+    }
+}
+
 static void a_paused_stream_holds_back_only_its_own_sender(void **)
 {
     begin();
@@ -741,6 +766,7 @@ int main(void)
         cmocka_unit_test(closing_delivers_an_ended_stream_despite_loss_and_resets_the_others),
         cmocka_unit_test(closing_waits_for_a_lost_end_of_a_stream),
         cmocka_unit_test(a_close_with_undelivered_data_reports_an_error),
+        cmocka_unit_test(a_close_succeeds_only_if_an_ended_stream_survives_the_peers_reset),
         cmocka_unit_test(a_paused_stream_holds_back_only_its_own_sender),
         cmocka_unit_test(paused_streams_count_against_the_limit_and_deliver_before_the_close),
         cmocka_unit_test(ten_thousand_oneway_streams_pass_through_the_limit),
