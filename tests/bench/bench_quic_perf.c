@@ -4,11 +4,15 @@
  *   bench_quic_perf client HOST PORT CA MODE N [CERT KEY]
  *
  * A request is a 64-bit size and any further bytes, and its response has that size. The server also returns empty
- * datagrams, and prints a line of JSON for each connection. The client prints one line at its end. Its modes are: down,
- * up    transfer N bytes requests    make N requests of 64 bytes, 50 at a time connect     make N connections in a row,
- * each with one request oneway      send N unidirectional streams and an empty datagram close       write N bytes in
- * one call, and close immediately pause       download N bytes beside a paused download datagrams   offer N datagrams
- * of 1,000 bytes a second for five seconds, beside an upload h3          download /file over HTTP/3
+ * datagrams, and prints a line of JSON for each connection. The client prints one line at its end. Its modes are:
+ * - down, up: transfer N bytes.
+ * - requests: make N requests of 64 bytes, 50 at a time.
+ * - connect: make N connections in a row, each with one request.
+ * - oneway: send N unidirectional streams and an empty datagram.
+ * - close: write N bytes in one call, and close immediately.
+ * - pause: download N bytes beside a paused download.
+ * - datagrams: offer N datagrams of 1,000 bytes a second for five seconds, beside an upload, and count the sent ones.
+ * - h3: download /file over HTTP/3.
  *
  * ngtcp2's programs speak only HTTP/3. With that ALPN name, both sides therefore use a few constant frames, and each
  * response has 10 MB.
@@ -51,7 +55,7 @@ static struct {
     const char *host;
     uint16_t port;
     enum mode mode;
-    uint64_t count, started, finished, received, datagrams, began_ns;
+    uint64_t count, started, finished, received, datagrams, offered, frees, began_ns;
     uv_timer_t timer;
     bool has_failed;
 } client;
@@ -234,15 +238,29 @@ static void write_and_close(void)
     gn_quic_connection_close(client.connection, 0, NULL);
 }
 
+static void count_and_free(void *, void *memory)
+{
+    client.frees++;
+    free(memory);
+}
+
+/* The library frees memory during this call only if the datagram replaces one that was never sent. */
+static void offer_datagram(struct gn_slice data)
+{
+    const uint64_t frees = client.frees;
+    require(gn_quic_send_datagram(client.connection, data), "send a datagram");
+    client.datagrams += client.frees == frees;
+}
+
 static void offer_datagrams(uv_timer_t *timer)
 {
     const uint64_t now_ns = uv_hrtime(), total = client.count * DATAGRAM_SECONDS;
     const uint64_t due = (now_ns - client.began_ns) * client.count / 1000000000U;
     uint8_t bytes[DATAGRAM_BYTES] = {};
     memcpy(bytes, &now_ns, sizeof now_ns);
-    for (; client.datagrams < due && client.datagrams < total; client.datagrams++)
-        require(gn_quic_send_datagram(client.connection, gn_slice_of(bytes, sizeof bytes)), "send a datagram");
-    if (client.datagrams == total) {
+    for (; client.offered < due && client.offered < total; client.offered++)
+        offer_datagram(gn_slice_of(bytes, sizeof bytes));
+    if (client.offered == total) {
         (void)uv_timer_stop(timer);
         gn_quic_connection_close(client.connection, 0, NULL);
     }
@@ -390,8 +408,11 @@ static int run_client(int argc, char **argv)
     client.host = argv[2];
     client.port = (uint16_t)strtoul(argv[3], NULL, 10);
     client.count = strtoull(argv[6], NULL, 10);
-    client.endpoint =
-        open_endpoint((struct gn_quic_endpoint_config){.handler = &handler}, argv[4], argc > 8 ? argv + 7 : NULL);
+    static struct gn_alloc alloc;
+    alloc = *gn_alloc_default();
+    alloc.free = count_and_free;
+    const struct gn_quic_endpoint_config config = {.alloc = &alloc, .handler = &handler};
+    client.endpoint = open_endpoint(config, argv[4], argc > 8 ? argv + 7 : NULL);
     (void)uv_timer_init(uv_default_loop(), &client.timer);
     client.began_ns = uv_hrtime();
     dial();

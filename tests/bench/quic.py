@@ -77,12 +77,12 @@ def close() -> Iterator[Figure]:
 def datagrams() -> Iterator[Figure]:
     with Lab(server=Line(), client=Line(10, 10, 40)) as lab, Site(lab) as site:
         server = site.perf_server("ghostnet")
-        wall_s = site.perf("ghostnet", server, "datagrams", 2500)["wall_s"]
-        report = server.report()
+        sender = site.perf("ghostnet", server, "datagrams", 2500)
+        report, wall_s = server.report(), sender["wall_s"]
         yield "ghostnet", "longest delay", "ms", report["delay_max_ms"]
         yield "ghostnet", "datagrams", "MB/s", report["datagrams"] * 1000 / MB / wall_s
         yield "ghostnet", "stream beside them", "MB/s", report["received"] / MB / wall_s
-        yield "ghostnet", "sent bytes that are headers or lost", "%", 100 - 100 * (report["datagrams"] * 1000 + report["received"]) / lab.sent("client")
+        yield "ghostnet", "sent datagrams that are lost", "%", 100 - 100 * report["datagrams"] / sender["datagrams"]
 
 
 ROWS: dict[str, Callable[[], Iterator[Figure]]] = {
