@@ -636,8 +636,7 @@ static int on_stream_close(ngtcp2_conn *, uint32_t flags, int64_t id, uint64_t a
     struct gn_qstream *s = stream_user;
     struct gn_qengine_link *link = user;
 
-    /* A foreign endpoint waits for the STREAM_CLOSED event. Otherwise a peer could fill any number of paused streams.
-     */
+    /* A foreign endpoint waits for STREAM_CLOSED. Otherwise a peer could fill any number of paused streams. */
     if (!s || !link->q->config.foreign) {
         gn_qconn_replace_stream(link, id);
     }

@@ -156,8 +156,9 @@ static ngtcp2_ssize write_datagrams_or_streams(struct gn_qengine_link *link, str
     return write_datagrams(link, p, ts);
 }
 
-/* If a client offers data for the datagram that ends its handshake, ngtcp2 forgets the queued MAX_STREAM_DATA,
- * RESET_STREAM and STOP_SENDING frames. A stream whose window was widened would then stall forever. */
+/* If a client offers data for the datagram that ends its handshake, conn_retry_early_payloadlen in ngtcp2 dequeues the
+ * streams that have only MAX_STREAM_DATA, RESET_STREAM or STOP_SENDING to send. A widened stream would then stall
+ * forever. The data follows in the next datagram, without waiting for the peer. */
 static bool must_end_handshake_first(const struct gn_qengine_link *link)
 {
     return link->has_stream_control && !link->inbound && !link->path.has_sent_connected;

@@ -37,8 +37,7 @@ void gn_uv_quic_receive(struct gn_uv_quic *g, const struct gn_udp_packet *packet
 /* Delivers events, sends packets and sets the timer. Call this function from the port's `received` and `writable`
  * callbacks, and after any gn_qengine call that is made outside the `event` callback. */
 void gn_uv_quic_pump(struct gn_uv_quic *g);
-/* Makes the event loop call gn_uv_quic_pump soon. The calls of one loop iteration share one pump, and so share packets.
- */
+/* Makes the event loop call gn_uv_quic_pump soon. The calls of one loop iteration share a pump and its packets. */
 void gn_uv_quic_schedule(struct gn_uv_quic *g);
 /* Sets whether the driver's timer keeps the event loop running. */
 void gn_uv_quic_ref(struct gn_uv_quic *g, bool on);

@@ -378,7 +378,7 @@ static void many_streams_share_a_connection_and_all_arrive(void **state)
     p->side[1].echo = true;
     assert_true(quic_pair_connect(p));
     for (unsigned i = 0; i < 200; i++) {
-        const size_t len = i * 37U;
+        const size_t len = (size_t)i * 37U;
 
         (void)quic_pair_send(p, 0, len);
         total += len;
@@ -472,6 +472,36 @@ static void many_small_pieces_that_were_lost_are_merged_and_their_memory_comes_b
     quic_pair_fini(p);
 }
 
+static void send_and_reset_with_the_handshake(struct quic_pair *p, unsigned side, const struct gn_qengine_event *event)
+{
+    if (event->type != GN_QENGINE_CONNECTED) {
+        return;
+    }
+    if (side == 1) {
+        *(gn_time_us *)p->user = p->now;
+        return;
+    }
+    p->side[0].conn = event->conn;
+    assert_int_equal(gn_qengine_stream_reset(p->side[0].q, event->conn, open_stream(p, 0), 7), GN_OK);
+    assert_int_equal(put(p, 0, open_stream(p, 0), "request", true), GN_OK);
+}
+
+static void a_reset_and_a_request_arrive_with_the_end_of_the_handshake(void **)
+{
+    struct quic_pair *p = begin(70);
+    gn_time_us accepted_at = 0;
+
+    p->delay = GN_MS(50);
+    p->on_event = send_and_reset_with_the_handshake;
+    p->user = &accepted_at;
+    quic_pair_start(p);
+    assert_true(quic_pair_connect(p));
+    assert_true(got_fin1(p) || quic_pair_run(p, GN_SECONDS(1), got_fin1));
+    assert_int_equal(p->now, accepted_at);
+    assert_int_equal(p->side[1].events[GN_QENGINE_STREAM_RESET], 1);
+    quic_pair_fini(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -491,6 +521,7 @@ int main(void)
         cmocka_unit_test(what_the_peer_sent_before_it_closed_is_still_delivered),
         cmocka_unit_test(calls_on_what_is_gone_are_refused),
         cmocka_unit_test(many_small_pieces_that_were_lost_are_merged_and_their_memory_comes_back),
+        cmocka_unit_test(a_reset_and_a_request_arrive_with_the_end_of_the_handshake),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
