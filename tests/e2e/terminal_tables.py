@@ -100,6 +100,10 @@ def a_terminal_shows_names_that_the_commands_accept():
         follow_advice(desk, advice, f"kv put KEY VALUE --space {unnamed[:8]}")
         check(shown(desk, f"kv get {unnamed}/KEY") == "VALUE", "a short id selects another space")
         check([line.split()[0] for line in shown(desk, "kv space list").splitlines()[1:3]] in (["home", unnamed[:8]], [unnamed[:8], "home"]), "the list")
+        while not unnamed[0].isalpha():  # A name starts with a letter.
+            unnamed = shown(desk, "kv space new").splitlines()[0]
+        shown(desk, f"kv space new --name {unnamed[:8]}")
+        check(unnamed in shown(desk, "kv space list"), "the list shows a short id that selects another space")
 
         ticket, advice = shown(desk, "kv space invite home --write --name laptop").splitlines()
         check("'ghostnet kv put home/KEY VALUE'" in shown(laptop, f"kv space join '{ticket}'"), "the advice after a join")

@@ -166,25 +166,27 @@ const char *gn_cli_space_name(const json_t *space)
     return !*name && json_is_true(json_object_get(space, "default")) ? GN_API_DEFAULT_SPACE : name;
 }
 
-/* Returns "" if `id` has no name, or if the token may not read the names. */
-static const char *local_name_of(struct gn_cli *cli, const char *id)
+/* Returns NULL if the command uses no node, or if the token may not read the names. */
+static const json_t *local_names(struct gn_cli *cli)
 {
-    if (!cli->names) {
+    if (!cli->names && cli->client) {
         cli->is_optional = true;
         (void)gn_cli_requestf(cli, &cli->names, REQUEST_TIMEOUT, "GET", "/v1/names");
         cli->is_optional = false;
     }
-    const char *name = name_or_id(json_object_get(cli->names, "names"), id);
-    return name == id ? "" : name;
+    return json_object_get(cli->names, "names");
 }
 
 struct gn_cli_label gn_cli_label(struct gn_cli *cli, FILE *out, const char *id, const char *name)
 {
     struct gn_cli_label label;
+    char other[GN_ID_TEXT_LEN + 1];
     const bool is_brief = gn_cli_is_brief(cli, out);
-    const char *shown = !is_brief ? "" : name ? name : local_name_of(cli, id);
-    gn_cli_sanitize(label.text, sizeof label.text, *shown ? shown : id);
-    if (is_brief && !*shown)
+    const char *shown = !is_brief ? id : name ? name : name_or_id(local_names(cli), id);
+    const bool lacks_name = is_brief && (shown == id || !*shown);
+    gn_cli_sanitize(label.text, sizeof label.text, lacks_name ? id : shown);
+    /* Commands prefer a name to a short id, and a stranger's ticket can choose the name of its space. */
+    if (lacks_name && !find_entry(other, local_names(cli), gn_slice_of(id, strnlen(id, SHORT_ID_LEN)), NULL))
         label.text[SHORT_ID_LEN] = '\0';
     return label;
 }

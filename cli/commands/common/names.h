@@ -37,7 +37,8 @@ struct gn_cli_label {
     char text[160];
 };
 /* Returns the text that represents `id` on `out`. In brief output (gn_cli_is_brief), that is `name`, or the first eight
- * characters of the id if `name` is empty. NULL selects the local name of the id. Any other output gets `id`. */
+ * characters of the id if `name` is empty. NULL selects the local name of the id. Any other output gets `id`, and so
+ * does an id whose first eight characters are a local name. */
 struct gn_cli_label gn_cli_label(struct gn_cli *cli, FILE *out, const char *id, const char *name);
 
 /* Returns true if any object in the JSON array `items` has a name, or is the default space. Callers use this to decide

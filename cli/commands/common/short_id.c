@@ -49,7 +49,7 @@ static int resolve_host(struct gn_cli *cli, char id[GN_ID_TEXT_LEN + 1], const c
         return GN_EXIT_NOT_FOUND;
     if (gn_cli_number(host, "matches") > 1)
         return gn_cli_fail(GN_EXIT_USAGE,
-                           "several members have the host name '%s'. Give an id from 'ghostnet kv space members'",
+                           "several members have the host name '%s'. Give an id from 'ghostnet kv space members -v'",
                            text);
     (void)snprintf(id, GN_ID_TEXT_LEN + 1, "%s", gn_cli_text(host, "id"));
     if (among->hosts == GN_CLI_HOSTS_ACCEPTED)
