@@ -16,6 +16,7 @@
 #include "base/os_io.h"
 #include "node/access/delivery.h"
 #include "node/access/issuer.h"
+#include "node/api/replicas.h"
 #include "node/backup/backup.h"
 #include "node/codes/codes.h"
 #include "node/config/secret_files.h"
@@ -674,18 +675,16 @@ static void on_restart_result(struct gn_api_call *call, enum gn_err err, const c
         GN_LOG(&n->log, GN_LOG_ERROR, "network.key.not_used", GN_F_STR("why", detail ? detail : gn_err_text(err)));
 }
 
-/* A ticket in `join-space` is the operator's choice, as a name is. Other tickets give their owner no authority. */
 static bool is_fleet_owner(void *node, const struct gn_id *peer)
 {
     const struct gn_node *n = node;
     struct gn_spaces_parts parts;
-    for (const struct gn_declared *d = n->declared; d < n->declared + n->declared_len; d++) {
-        const bool is_joined = !d->is_folder && gn_spaces_parts(n->spaces, &d->id, &parts);
-        const struct gn_member *m = is_joined ? gn_members_record(parts.members, peer) : NULL;
-        if (m && (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_OWNER)
-            return true;
-    }
-    return false;
+    struct gn_id space;
+    if (!gn_api_find_space(n, &space, gn_config_text(n->config, GN_CONF_ROTATION_SPACE)) ||
+        !gn_spaces_parts(n->spaces, &space, &parts))
+        return false;
+    const struct gn_member *m = gn_members_record(parts.members, peer);
+    return m && (m->flags & (GN_ROSTER_OWNER | GN_ROSTER_REMOVED | GN_ROSTER_FORGOTTEN)) == GN_ROSTER_OWNER;
 }
 
 static void restart_with_new_key(void *data)

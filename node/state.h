@@ -87,7 +87,7 @@ struct gn_node {
     size_t delayed_bytes;                       /* Memory of the requests that wait for the first sync of a space. */
     struct gn_declared {
         struct gn_id id;
-        bool is_folder, was_complete;
+        bool was_complete;
     } declared[2U * GN_CONF_VALUES_MAX]; /* The spaces and folders of `join-space` and `join-folder`. */
     size_t declared_len;
     uint8_t net_id[16];

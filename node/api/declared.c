@@ -144,7 +144,6 @@ enum gn_err gn_api_declared_join(struct gn_node *n, char why[GN_WHY_MAX])
         err = join_from_file(n, &declared[len++].id, why, gn_config_text_at(c, GN_CONF_JOIN_SPACE, i), NULL);
     for (size_t i = 0; !err && i < gn_config_len(c, GN_CONF_JOIN_FOLDER); i++) {
         const char *given = gn_config_text_at(c, GN_CONF_FOLDER_PATH, i);
-        declared[len].is_folder = true;
         err = gn_config_resolve_path(path, ".", given);
         err = err ? gn_why_fail(why, err, "cannot use --folder-path", given, NULL)
                   : join_from_file(n, &declared[len++].id, why, gn_config_text_at(c, GN_CONF_JOIN_FOLDER, i), path);

@@ -7,6 +7,7 @@
 #include "base/os_clock.h"
 #include "node/api/api.h"
 #include "node/api/rekey.h"
+#include "node/api/replicas.h"
 #include "node/rotation/plan.h"
 #include "node/rotation/sender.h"
 #include "node/spaces/spaces.h"
@@ -16,11 +17,11 @@
 
 struct peer_list {
     const struct gn_node *node;
+    const struct gn_api_rotate_key *request;
     const struct gn_key_set *removed;
     struct gn_api_rotation_member *items;
     size_t len, cap;
     size_t requested_len; /* The number of items, at the start, that the request lists. */
-    bool is_plan;
     enum gn_err err;
 };
 
@@ -90,31 +91,29 @@ static bool is_locked_out(const struct peer_list *r, const struct gn_id *id)
     return is_removed_here(r, id);
 }
 
-static bool is_fleet_space(const struct gn_node *n, const struct gn_id *space)
-{
-    for (const struct gn_declared *d = n->declared; d < n->declared + n->declared_len; d++)
-        if (!d->is_folder && gn_id_eq(&d->id, space))
-            return true;
-    return false;
-}
-
-/* The nodes of a fleet have no names for each other, so its owner plans with the members of the fleet's space. While a
- * locked-out device has the key of that space, any member could be that device under a new id, and none is chosen. */
+/* The nodes of a fleet have no names for each other, so its owner plans with the members of the fleet's space. Any
+ * member could be a thief with a stolen ticket. The members are therefore chosen only if the request names whom to lock
+ * out, and if a rekey, which ends the old tickets, has removed those devices from the space. */
 static void add_fleet_members(void *peer_list, const char *kind, const struct gn_api_rekey_report *report)
 {
     struct peer_list *r = peer_list;
+    const struct gn_node *n = r->node;
     const struct gn_api_rekey_member *end = report->members + report->members_len;
     struct gn_spaces_parts parts;
-    bool needs_rekey = false;
+    struct gn_id fleet;
     (void)kind;
-    if (!is_fleet_space(r->node, &report->space) || !gn_spaces_parts(r->node->spaces, &report->space, &parts) ||
+    if (!gn_api_find_space(n, &fleet, gn_config_text(n->config, GN_CONF_ROTATION_SPACE)) ||
+        !gn_id_eq(&fleet, &report->space) || !gn_spaces_parts(n->spaces, &fleet, &parts) ||
         !gn_replica_ticket(parts.replica)->is_owner)
         return;
+    bool is_chosen = r->request->dry_run && r->request->without_len > 0;
+    for (size_t i = 0; i < r->request->without_len; i++)
+        is_chosen &= gn_kv_epochs_remove(gn_replica_writers(parts.replica)->epochs, &r->request->without[i]);
     for (const struct gn_api_rekey_member *m = report->members; m < end; m++)
-        needs_rekey |= is_locked_out(r, &m->id) && gn_api_rekey_has_access(r->node, &report->space, m);
+        is_chosen &= !is_locked_out(r, &m->id) || !gn_api_rekey_has_access(n, &fleet, m);
     for (const struct gn_api_rekey_member *m = report->members; m < end; m++)
         if ((m->state == GN_API_REKEY_MEMBER || m->state == GN_API_REKEY_PENDING) && !m->is_forgotten)
-            add_peer(r, &m->id, r->is_plan && !needs_rekey ? GN_API_ROTATION_READY : GN_API_ROTATION_SKIPPED);
+            add_peer(r, &m->id, is_chosen ? GN_API_ROTATION_READY : GN_API_ROTATION_SKIPPED);
 }
 
 /* A member without the new network key can no longer learn of a rekey, but can still reach the removed device. */
@@ -230,7 +229,7 @@ static void rotate_network_key(void *node, struct gn_api_call *call, const struc
     char detail[GN_WHY_MAX];
     const char *why = NULL;
     struct gn_key_history history;
-    struct peer_list peer_list = {.node = n, .removed = &history.removed, .is_plan = req->dry_run};
+    struct peer_list peer_list = {.node = n, .request = req, .removed = &history.removed};
     enum gn_err err = check_can_rotate(n, &why);
     if (!err) {
         err = gn_key_history_load(&history, detail, n->dir.path);

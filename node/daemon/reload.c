@@ -104,6 +104,7 @@ static const struct {
     {GN_CONF_RECORD_TTL, apply_when_used},
     {GN_CONF_HISTORY, apply_history},
     {GN_CONF_REPORT_TO, apply_when_used},
+    {GN_CONF_ROTATION_SPACE, apply_when_used},
     {GN_CONF_DASHBOARD_ROOT, apply_when_used},
     {GN_CONF_DASHBOARD_PAIR, apply_when_used},
     /* No action is needed here, because the daemon reads the certificate and its key again after every reload of the

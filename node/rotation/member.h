@@ -27,7 +27,7 @@ struct gn_rotation_member_config {
     struct gn_key_home home; /* The strings are copied. */
     /* Restarts the node, and is called every 30 s until the member is closed. NULL if the node cannot restart. */
     void (*restart)(void *owner);
-    /* Returns true if `peer` owns a space that the node's settings join. Such a peer needs no name. */
+    /* Returns true if `peer` owns the space that the setting `rotation-space` names. Such a peer needs no name. */
     bool (*is_fleet_owner)(void *owner, const struct gn_id *peer);
     void *owner;
 };

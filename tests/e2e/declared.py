@@ -228,39 +228,41 @@ def the_owner_of_a_fleet_removes_a_node_and_delivers_a_new_network_key() -> None
         keys = create_secrets(swarm)
 
         def member(index: int, right: str, **settings: object) -> Node:
-            return start(swarm, index, network="team", network_key=keys / "network.key", join_space=keys / f"{right}.ticket", **settings)
+            return start(swarm, index, network="team", network_key=keys / "network.key", join_space=keys / f"{right}.ticket",
+                         rotation_space="fleet", **settings)
 
-        def plan(node: Node, *without: Node) -> dict[str, str]:
-            request = {"without": [other.id for other in without], "recipients": [], "dry_run": True}
+        def plan(node: Node, *without: Node, recipients: tuple[Node, ...] = ()) -> dict[str, str]:
+            request = {"without": [other.id for other in without], "recipients": [other.id for other in recipients], "dry_run": True}
             return {m["id"]: m["state"] for m in node.json("POST", "/v1/network/rotate-key", request)["members"]}
 
         owner = member(0, "owner", founders=3)
         kept, lost = (member(index, "write", bootstrap=owner.address) for index in (1, 2))
-        guest = start(swarm, 3, network="team", network_key=keys / "network.key", bootstrap=owner.address)
         wait_for("the new fleet", lambda: all(map(is_ready, (owner, kept, lost))), 100)
-        output(owner, "kv", "put", "fleet/key", "old", "--wait", "3", "--timeout", "50s")
+        guest = start(swarm, 3, network="team", network_key=keys / "network.key", join_space=keys / "read.ticket", bootstrap=owner.address)
+        output(owner, "kv", "put", "fleet/key", "old", "--wait", "4", "--timeout", "50s")
         output(owner, "share", __file__)
-        check(plan(owner) == {kept.id: "ready", lost.id: "ready", guest.id: "unknown"}, "only the members get the key")
-        request = {"without": [], "recipients": [owner.id, kept.id], "dry_run": True}
-        states = {m["id"]: m["state"] for m in lost.json("POST", "/v1/network/rotate-key", request)["members"]}
+        check(set(plan(owner).values()) == {"skipped"}, "a plain rotation gives the key to every holder of a ticket")
+        check(plan(owner, recipients=(owner, kept, guest)) == {kept.id: "ready", lost.id: "skipped", guest.id: "untrusted"},
+              "a listed member refuses the key, or join-space alone lets its owner replace the key")
+        states = plan(lost, recipients=(owner, kept))
         check(states[owner.id] == states[kept.id] == "untrusted", f"a writer can replace the key: {states}")
-        output(guest, "kv", "space", "join", (keys / "read.ticket").read_text())
-        check(plan(owner)[guest.id] == "untrusted", "a ticket outside of the settings lets its owner replace the key")
-        output(guest, "kv", "space", "leave", "fleet")
+        output(guest, "config", "set", "rotation-space", "fleet")
+        check(plan(owner, recipients=(guest,))[guest.id] == "ready", "the setting needs a restart")
         guest.stop()
         output(owner, "kv", "space", "forget", "fleet", guest.id)
 
-        done = owner.cli("network", "rotate-key", "--without", lost.id, "--yes")
-        check(done.returncode == 6 and b"access remove" in done.stderr and f"NAME {kept.id}".encode() not in done.stderr, done)
-        check(plan(owner, lost)[kept.id] == "skipped", "the key goes to a member that may be the removed device")
+        for without in [], ["--without", lost.id], ["--without", "b" + "a" * 51]:
+            done = owner.cli("network", "rotate-key", *without, "--yes")
+            check(done.returncode == 6 and b"access remove" in done.stderr and b"gets the new key" not in done.stderr, done)
+            check(f"NAME {kept.id}".encode() not in done.stderr, done)
         removal = "access", "remove", lost.id, "--joined-before", "now", "--yes"
         done = owner.cli(*removal)
-        check(done.returncode == 0 and b"remains   share" in done.stdout and b"by themselves" in done.stderr, done)
-        check(b"keeps the network key" in done.stderr and b"each of your other devices" not in done.stderr, done)
+        check(done.returncode == 6 and b"cannot    share" in done.stdout and b"--rotate-key" in done.stderr, done)
+        check(b"by themselves" in done.stderr and b"each of your other devices" not in done.stderr, done)
         thief = member(4, "write", bootstrap=owner.address)
         thief.cli("kv", "space", "join", f"{(keys / 'write.ticket').read_text().strip()},peer={owner.address}", "--timeout", "1s")
         wait_for("the refusal of the old ticket", lambda: b"rekey" in thief.cli("kv", "space", "list").stdout, 20)
-        check(plan(owner)[thief.id] == "unknown", "the old ticket gets the network key under a new id")
+        check(plan(owner, lost)[thief.id] == "unknown", "the old ticket gets the network key under a new id")
         done = owner.cli(*removal, "--rotate-key", "--force")  # The thief is a running peer that gets no key.
         check(done.returncode == 0 and f"{kept.id}  has saved the new key".encode() in done.stdout, done)
         rotated = Path(re.search(r"is saved in (\S+)\. ", done.stderr.decode())[1])

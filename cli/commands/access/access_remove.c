@@ -27,12 +27,6 @@ static size_t count_in_state(const json_t *items, const char *state)
     return count;
 }
 
-/* A link in a private network works only with the network key, which a removal does not promise to replace. */
-static bool is_private_link(const json_t *step)
-{
-    return has_state(step, "needs-rotation") && strcmp(gn_cli_text(step, "basis"), "link") == 0;
-}
-
 /* ---- Printing ---- */
 
 static void print_indented_members(FILE *out, const json_t *members, bool is_plan)
@@ -55,10 +49,9 @@ static void print_step(FILE *out, const json_t *step)
     gn_cli_describe_resource(resource, step);
     gn_cli_sanitize(detail, sizeof detail, gn_cli_text(step, "detail"));
     (void)fprintf(out, "  %-8s  %s: %s%s\n",
-                  is_private_link(step)                        ? "remains"
-                  : needs_key || has_state(step, "impossible") ? "cannot"
-                  : is_plan                                    ? "will"
-                                                               : gn_cli_text(step, "state"),
+                  needs_key || has_state(step, "impossible") ? "cannot"
+                  : is_plan                                  ? "will"
+                                                             : gn_cli_text(step, "state"),
                   resource, detail, needs_key ? ", until the network key is rotated" : "");
     print_indented_members(out, members, is_plan);
     for (size_t i = 0; i < json_array_size(holders); i++)
@@ -179,8 +172,7 @@ static int offer_rotation(struct gn_cli *cli, bool *rotates, const char *id, jso
     *rotates = code == GN_EXIT_DONE;
     if (is_requested || code != GN_EXIT_REFUSED)
         return code;
-    gn_cli_warn("the device keeps the network key, and can fetch the files whose links it has. To replace the key, "
-                "repeat the command with --rotate-key");
+    gn_cli_warn("the device keeps the network key. To replace the key, repeat the command with --rotate-key");
     return GN_EXIT_DONE;
 }
 
@@ -277,9 +269,7 @@ static int conclude(struct gn_cli *cli, const json_t *report, json_t *keep)
                          ? offer_rotation(cli, &rotates, gn_cli_text(report, "peer"), keep)
                          : GN_EXIT_DONE;
     const size_t failed = count_in_state(steps, "failed");
-    size_t left = count_in_state(steps, "impossible");
-    for (size_t i = 0; i < json_array_size(steps) && !rotates; i++)
-        left += has_state(json_array_get(steps, i), "needs-rotation") && !is_private_link(json_array_get(steps, i));
+    const size_t left = count_in_state(steps, "impossible") + (rotates ? 0 : count_in_state(steps, "needs-rotation"));
     if (failed > 0)
         return gn_cli_fail(GN_EXIT_FAILED, "%zu step%s failed. Fix the cause, and repeat the command", failed,
                            gn_cli_plural((double)failed));
@@ -341,7 +331,6 @@ const struct gn_cli_command gn_cli_cmd_access_remove = {
             "Check the members that get the new keys, because a thief can join under a new id. The exit code is\n"
             "6 if the device keeps some access, such as to a folder that another node owns, and 1 if a step has\n"
             "failed. The command can be repeated at any time, and then performs the remaining steps.\n"
-            "The network key, and the links that work with that key, cause only a warning.\n"
             "If no reachable member knows PEER, use 'folder rekey' or 'kv space rekey' with --without ID --force.\n"
             "This node refuses PEER until you run 'ghostnet access readmit'. For example:\n"
             "  ghostnet access remove laptop",

@@ -30,7 +30,7 @@ static const struct {
     {"removed", "is locked out"},
     {"unknown", "gets no key, and must pair again: it has no name on this node"},
     {"skipped", "gets no key in this rotation"},
-    {"offline", "must pair again, or get the key file: it does not respond"},
+    {"offline", "must pair again: it does not respond"},
     {"unsupported", "must pair again: it runs an outdated release"},
     {"untrusted", "must pair again, unless you first give this node a name there"},
     {"refused", "must pair again: an earlier rotation has removed this node there"},
@@ -135,8 +135,10 @@ static void advise_on_plan(const struct rotation *r, const json_t *plan)
                           gn_cli_text(node, "id"));
     }
     if (count_state(plan, "skipped") > 0) /* A plan skips only the members of a fleet. */
-        gn_cli_say(r->cli, "The members of the fleet get the key only after 'ghostnet access remove' has locked the "
-                           "device out of the fleet's space. That command does both with --rotate-key");
+        gn_cli_say(r->cli,
+                   "A member of the fleet could be a thief with a stolen ticket. To lock a machine out and give "
+                   "the others the key, run 'ghostnet access remove PEER --rotate-key'. Otherwise, pass the id "
+                   "of each of your machines to --with");
     json_decref(node);
 }
 
@@ -191,8 +193,8 @@ static int report_rotation(const struct rotation *r, json_t *result, const json_
     print_rotation(r->cli, result);
     gn_cli_sanitize(file, sizeof file, gn_cli_text(result, "key_file"));
     gn_cli_say(r->cli,
-               "the new network key is saved in %s. The configured key file is retired, so give the new file to "
-               "new machines. In a fleet, store it as network.key in the secrets, which also readmits offline machines",
+               "the new network key is saved in %s. The configured key file is retired, so do not copy that file to "
+               "new machines",
                file);
     const int code = restarts ? gn_own_node_await_restart(r->cli, gn_os_clock_now()) : GN_EXIT_DONE;
     if (code)
@@ -285,8 +287,9 @@ const struct gn_cli_command gn_cli_cmd_network_rotate_key = {
     .summary = "replace the network key on all members, to lock out a device",
     .help = "Shows which members would get a new key, and asks for confirmation. The members then save the key\n"
             "and restart with it. The key goes to the peers that have a name on this node, and that have a name\n"
-            "for this node. 'ghostnet pair' and 'ghostnet peers name' assign names. The owner of a fleet's\n"
-            "space needs no names, and gives the key to the members of that space.\n\n"
+            "for this node. 'ghostnet pair' and 'ghostnet peers name' assign names.\n\n"
+            "A node also accepts the key from the owner of the space that its setting rotation-space names. That\n"
+            "owner gives the key to the space's members if a rekey has removed every PEER of --without.\n\n"
             "With --yes, the command changes nothing if a running member that --without does not name would get\n"
             "no key. It sees only the members that this node has named or is in contact with.\n\n"
             "The restart ends running commands such as 'expose' and 'kv watch', and resets unsaved limits.\n"
