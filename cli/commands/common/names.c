@@ -185,7 +185,7 @@ struct gn_cli_label gn_cli_label(struct gn_cli *cli, FILE *out, const char *id, 
     const char *shown = !is_brief ? id : name ? name : name_or_id(local_names(cli), id);
     const bool lacks_name = is_brief && (shown == id || !*shown);
     gn_cli_sanitize(label.text, sizeof label.text, lacks_name ? id : shown);
-    /* Commands prefer a name to a short id, and a stranger's ticket can choose the name of its space. */
+    /* Commands prefer a name to a short id, and the author of a ticket chooses the name of its space. */
     if (lacks_name && !find_entry(other, local_names(cli), gn_slice_of(id, strnlen(id, SHORT_ID_LEN)), NULL))
         label.text[SHORT_ID_LEN] = '\0';
     return label;
