@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/map.h"
+#include "base/minmax.h"
 #include "base/os_clock.h"
 #include "base/unfilled.h"
 #include "node/spaces/rekey/rekey.h"
@@ -719,7 +720,7 @@ bool gn_announce_is_public(const struct gn_announce_space *sp)
 uint64_t gn_announce_published(const struct gn_announce_space *sp)
 {
     const bool publishes = sp->is_public && gn_replica_ticket(sp->replica)->is_owner;
-    return gn_time_min(publishes ? sp->dht_cursor : UINT64_MAX, gn_watches_delivered(sp->watches));
+    return gn_min(publishes ? sp->dht_cursor : UINT64_MAX, gn_watches_delivered(sp->watches));
 }
 
 void gn_announce_watch(struct gn_announce *a, struct gn_announce_space *sp, struct gn_api_call *call,
