@@ -104,14 +104,23 @@ def home_shows_a_swarm_by_its_numbers():
         swarm_commands.swarm(folder, "down")
 
 
-@extended
-def pages_show_the_true_state_and_change_only_what_the_user_means():
+def run_data_checks(part):
     if missing():
         return f"SKIPPED: {missing()} (./dev test --all installs it)"
     with Swarm() as swarm:
         nodes, top = swarm.start(2, env=private_env(swarm)), pathlib.Path(swarm.dir).resolve()
-        run_checks("dashboard_data.mjs", *(describe(node, root=str(allow(node, top / f"root{node.index}"))) for node in nodes))
+        run_checks("dashboard_data.mjs", *(describe(node, part=part, root=str(allow(node, top / f"root{node.index}"))) for node in nodes))
         swarm.drain()
+
+
+@extended
+def pages_show_the_true_state_and_change_only_what_the_user_means():
+    return run_data_checks(0)
+
+
+@extended
+def pages_show_the_true_state_of_files_folders_and_members():
+    return run_data_checks(1)
 
 
 @extended
@@ -156,5 +165,5 @@ def files_come_compressed_and_are_not_sent_twice():
 
 if __name__ == "__main__":
     main(people_click_through_the_dashboard, home_shows_a_swarm_by_its_numbers, pages_show_the_true_state_and_change_only_what_the_user_means,
-         pages_show_members_that_are_full_cut_off_or_locked_out, sessions_work_over_https_and_say_why_they_end,
-         files_come_compressed_and_are_not_sent_twice)
+         pages_show_the_true_state_of_files_folders_and_members, pages_show_members_that_are_full_cut_off_or_locked_out,
+         sessions_work_over_https_and_say_why_they_end, files_come_compressed_and_are_not_sent_twice)

@@ -474,11 +474,13 @@ async function aDeviceIsPairedWithACode() {
   assert.equal((await node.ask("GET", "/v1/names")).names.find((entry) => entry.name === "laptop").id, other.id);
 }
 
-await runChecks(aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
+// One test case with all checks would come too close to its time limit.
+const PARTS = [[aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
   theEditorKeepsUnsavedTextAndLineEndings, omittedFilesStayListedUntilTheShareEnds, anUnsharedFolderCloses, aRevokedTokenLeavesTheScreen,
   keysCanBeSortedOnAPhone, aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, aLargeBusySpaceIsNotListedAgainAndAgain,
-  latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic, aLinkCannotRedirectAMessage,
-  aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
+  latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic, aLinkCannotRedirectAMessage],
+[aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
   aFailedDownloadShowsTheReason, aReloadKeepsTheOpenFolderAndThePeers, largeDirectoriesAreSortedBeforeTheyAreCut,
   aReloadKeepsTheFolder, theTrashNamesTheMembersThatHaveTheOtherFiles, aReadOnlyTokenIsToldWhatItCannotSee, theNodeDecidesWhetherALimitIsValid,
-  aSpaceShowsItsDeciders, aHealthCheckShowsTheReportsAsText, aSpaceShowsItsVotersAndHeldLocks, aNewTokenAppearsWithoutAReload, aFileIsSentWithACode, aDeviceIsPairedWithACode);
+  aSpaceShowsItsDeciders, aHealthCheckShowsTheReportsAsText, aSpaceShowsItsVotersAndHeldLocks, aNewTokenAppearsWithoutAReload, aFileIsSentWithACode, aDeviceIsPairedWithACode]];
+await runChecks(...PARTS[node.part]);
