@@ -296,7 +296,7 @@ static void an_acknowledgement_that_arrives_before_its_packet_is_sent_does_not_c
         step(QUIC_WALK_OUTAGE, 0);
         quic_walk_wait(GN_SECONDS(3));
         assert_int_equal(w.victim->events[GN_QENGINE_CONNECTED], 1);
-        /* A later version closes the connection at once. */
+        /* A later version closes the connection immediately. */
         assert_int_equal(w.victim->events[GN_QENGINE_CLOSED], is_hostile && !GN_COMPAT_BUILT_IN);
         step(QUIC_WALK_OUTAGE, CLIENT_DATAGRAMS | SERVER_DATAGRAMS);
         quic_walk_wait(GN_SECONDS(3600));
