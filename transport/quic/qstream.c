@@ -127,11 +127,6 @@ void gn_qstream_end_output(struct gn_qstream *s)
     }
 }
 
-bool gn_qstream_is_delivered(const struct gn_qstream *s)
-{
-    return s->acked == s->queued && (s->fin_has_data || s->fin_acked);
-}
-
 void gn_qstream_stopped(struct gn_qstream *s, uint64_t app_error)
 {
     if (!s->out_over) {

@@ -35,7 +35,10 @@ uint64_t gn_qstream_send_max(const struct gn_qstream *s);
 /* Stops sending after a reset, and frees the copied bytes that ngtcp2 has not seen. */
 void gn_qstream_end_output(struct gn_qstream *s);
 /* Returns true if the peer is known to have acknowledged all data and the FIN. */
-bool gn_qstream_is_delivered(const struct gn_qstream *s);
+static inline bool gn_qstream_is_delivered(const struct gn_qstream *s)
+{
+    return s->acked == s->queued && (s->fin_has_data || s->fin_acked);
+}
 /* Handles the peer's STOP_SENDING, to which ngtcp2 responds with RESET_STREAM (RFC 9000 section 3.5). */
 void gn_qstream_stopped(struct gn_qstream *s, uint64_t app_error);
 /* Releases the whole send buffer. Call this function only after ngtcp2 has closed the stream. */
