@@ -441,8 +441,9 @@ def the_team_needs_a_second_server():
     alone, pair = (json.loads(path.read_text()) for path in sorted(pathlib.Path("team/runs").iterdir()))
     assert [doc["groups"]["servers"]["churn"]["crashes"] for doc in (alone, pair)] == [1, 1]
     assert alone["pass"][0]["value"] < 60 and pair["outcome"] == "ok" and pair["workload"]["count"] > 10, (alone["pass"], pair["pass"])
-    # Failed downloads alone must fail a run. The writes still arrive over direct paths, because no laptop of this plan starts after the server's crash.
-    few = run("team", "--nodes", 10, "--duration", "4m", "--set", "group.servers.nodes=1", code=1)
+    # Failed downloads alone must fail a run. The writes still arrive over direct paths, because no laptop of this plan starts or stops.
+    # Without a relay, a laptop that leaves can be another laptop's only path.
+    few = run("team", "--nodes", 10, "--duration", "4m", "--set", "group.servers.nodes=1", "--set", "group.laptops.churn.session=fixed 30d", code=1)
     assert all(criterion["met"] for criterion in few["pass"]) and few["workload"]["count"] > 10, (few["pass"], few["workload"])
     assert few["invariants"]["failures"][0]["invariant"] == "downloaded", few["invariants"]
     assert pair["workload"]["operations"]["fetch"]["ok"] > 0 and list(pair["relays"]["bytes"])[-1] == "1"
