@@ -4,8 +4,12 @@
 
 #include "node/api/first_sync.h"
 #include "node/api/replicas.h"
+#include "node/loop/wait.h"
 #include "node/spaces/locks/locks.h"
 #include "node/spaces/spaces.h"
+
+#define MEETING_TIMEOUT GN_SECONDS(10)
+#define VOTER_TEXT_MAX 128U /* This exceeds the length of every id, name and host name. */
 
 static void start_lock(struct gn_node *n, struct gn_api_call *call, const struct gn_api_kv_write_request *req,
                        bool once)
@@ -61,6 +65,11 @@ static enum gn_err resolve_voters(const struct gn_node *n, struct gn_voter_chang
     *out = (struct gn_voter_change_request){.len = req->voters_len, .force = req->force};
     for (size_t i = 0; i < out->len; i++) {
         const enum gn_err err = gn_api_resolve_member(n, &out->ids[i], why, list, req->voters[i]);
+        if (err == GN_E_NOT_FOUND && gn_api_is_unmet_member(n, &req->space, req->voters[i]))
+            (void)snprintf(why, GN_API_DETAIL_MAX,
+                           "no member has synced with this node with the ticket '%s'. Start that member, and let it "
+                           "join the space",
+                           req->voters[i]);
         if (err)
             return err;
         for (size_t k = 0; k < i; k++)
@@ -92,9 +101,8 @@ static void on_voters_set(struct gn_api_call *inner, enum gn_err err, const char
     free(v);
 }
 
-static void space_voters(void *node, struct gn_api_call *call, const struct gn_api_voters_request *req)
+static void set_voters(const struct gn_node *n, struct gn_api_call *call, const struct gn_api_voters_request *req)
 {
-    const struct gn_node *n = node;
     struct gn_locks *locks = gn_spaces_need_locks(n->spaces, call, &req->space);
     if (!locks)
         return;
@@ -117,6 +125,61 @@ static void space_voters(void *node, struct gn_api_call *call, const struct gn_a
         gn_api_fail(&v->inner, err, *why ? why : NULL);
     else
         gn_locks_set_voters(locks, &v->inner, &request);
+}
+
+/* ---- Waiting for new members ---- */
+
+/* A new member can finish its first sync with any member. A script that names it as a voter right after that sync can
+ * therefore be ahead of the member's first contact with the owner. */
+struct meeting {
+    struct gn_wait wait;
+    const struct gn_node *node;
+    struct gn_api_voters_request req; /* Its `voters` is NULL. */
+    char voters[GN_VOTERS_MAX][VOTER_TEXT_MAX];
+};
+
+static bool names_unmet_member(const struct gn_node *n, const struct gn_api_voters_request *req)
+{
+    for (size_t i = 0; i < req->voters_len; i++)
+        if (gn_api_is_unmet_member(n, &req->space, req->voters[i]))
+            return true;
+    return false;
+}
+
+static void check_meeting(struct gn_wait *w)
+{
+    struct meeting m = *GN_CONTAINER_OF(w, struct meeting, wait); /* The request must outlive the wait. */
+    const char *voters[GN_VOTERS_MAX];
+    for (size_t i = 0; i < GN_VOTERS_MAX; i++)
+        voters[i] = m.voters[i];
+    m.req.voters = voters;
+    if (gn_wait_is_overdue(w) || !names_unmet_member(m.node, &m.req))
+        set_voters(m.node, gn_wait_end(w), &m.req);
+}
+
+static void await_meeting(struct gn_node *n, struct gn_api_call *call, const struct gn_api_voters_request *req)
+{
+    static const struct gn_wait_kind kind = {
+        .size = sizeof(struct meeting), .interval = GN_MS(100), .check = check_meeting};
+    struct meeting *m = gn_wait_new(&n->waits, call, &kind, MEETING_TIMEOUT);
+    if (!m)
+        return;
+    m->node = n;
+    m->req = *req;
+    m->req.voters = NULL;
+    for (size_t i = 0; i < req->voters_len; i++)
+        (void)snprintf(m->voters[i], sizeof m->voters[i], "%s", req->voters[i]);
+}
+
+static void space_voters(void *node, struct gn_api_call *call, const struct gn_api_voters_request *req)
+{
+    const struct gn_node *n = node;
+    if (!gn_spaces_need_locks(n->spaces, call, &req->space))
+        return;
+    if (req->voters_len <= GN_VOTERS_MAX && names_unmet_member(n, req))
+        await_meeting(node, call, req);
+    else
+        set_voters(n, call, req);
 }
 
 const struct gn_api_ops gn_api_locks_ops = {

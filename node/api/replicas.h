@@ -14,6 +14,8 @@ bool gn_api_list_members(const struct gn_node *n, struct gn_api_members *out, co
  * complete id need not be in the list. Returns GN_E_NOT_FOUND, or GN_E_INVALID if several members match. */
 GN_MUST_CHECK enum gn_err gn_api_resolve_member(const struct gn_node *n, struct gn_id *id, char why[GN_API_DETAIL_MAX],
                                                 const struct gn_api_members *list, const char *text);
+/* Returns true if `text` names a valid write ticket of the space, but no member that this node knows. */
+bool gn_api_is_unmet_member(const struct gn_node *n, const struct gn_id *space, const char *text);
 /* Finds a space of this node by its id, its local name or GN_API_DEFAULT_SPACE. A synced folder is not found. */
 bool gn_api_find_space(const struct gn_node *n, struct gn_id *out, const char *text);
 bool gn_api_member_is_down(const struct gn_api_member *m);

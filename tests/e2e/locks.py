@@ -84,6 +84,29 @@ def a_revoked_waiter_is_refused() -> None:
         check(waiter.wait_for_end(10) == "REFUSED" and holder.is_held, waiter.outcome)
 
 
+def naming_the_voters_waits_for_a_member_that_is_joining() -> None:
+    with Swarm() as swarm, concurrent.futures.ThreadPoolExecutor() as pool:
+        owner, late = swarm.start(2)
+        space = owner.json("POST", "/v1/spaces", {})["id"]
+        ticket = owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write", "name": "late"})["ticket"]
+        naming = pool.submit(owner.json, "PUT", f"/v1/spaces/{space}/voters", {"voters": ["self", "Late"]})
+        check(not concurrent.futures.wait([naming], 0.5).done, "the request has not waited for the member")
+        late.json("POST", "/v1/spaces", {"ticket": ticket})
+        check({voter["id"] for voter in naming.result()["voters"]} == {owner.id, late.id}, naming.result())
+
+
+@extended
+def a_ticket_that_nobody_uses_cannot_vote() -> None:
+    with Swarm() as swarm:
+        (owner,), space = make_team(swarm, [])
+        writer = owner.json("POST", f"/v1/spaces/{space}/tickets", {"right": "write", "name": "late"})["writer"]
+        unused = owner.json("PUT", f"/v1/spaces/{space}/voters", {"voters": ["late"]}, expect=(404,))
+        check("with the ticket 'late'" in unused["detail"], unused)
+        owner.json("DELETE", f"/v1/spaces/{space}/writers/{writer}", expect=(204,))
+        revoked = owner.json("PUT", f"/v1/spaces/{space}/voters", {"voters": ["late"]}, expect=(404,))
+        check("no member has the name 'late'" in revoked["detail"], revoked)
+
+
 def impossible_requests_name_their_cause() -> None:
     with Swarm() as swarm:
         (owner, writer, reader), space = make_team(swarm, ["write", "read"])
@@ -191,4 +214,5 @@ def a_restored_or_copied_node_stops_voting_until_it_is_named_again() -> None:
 if __name__ == "__main__":
     main(holders_take_turns_and_each_job_starts_once, impossible_requests_name_their_cause, a_dead_holder_is_replaced_within_13_seconds,
          a_slow_poll_of_the_members_ends_with_the_state_of_each_voter, a_revoked_waiter_is_refused,
+         naming_the_voters_waits_for_a_member_that_is_joining, a_ticket_that_nobody_uses_cannot_vote,
          only_the_loss_of_a_majority_ends_a_lock, a_restored_or_copied_node_stops_voting_until_it_is_named_again)
