@@ -281,11 +281,14 @@ static void on_event(struct quic_pair *quic, unsigned side, const struct gn_qeng
 
 static struct gn_tls_cred *cred_of(const struct h3_pair *p, bool server)
 {
+    static const char *const alpn[] = {"h3"};
     struct gn_tls_cred *cred = NULL;
     const struct gn_tls_cred_config config = {.alloc = gn_alloc_default(),
                                               .server = server,
                                               .certs = server ? &p->cert : NULL,
                                               .certs_len = server,
+                                              .alpn = alpn,
+                                              .alpn_len = 1,
                                               .insecure = !server};
     GN_CHECK(gn_tls_cred_new(&cred, &config) == GN_OK);
     return cred;

@@ -29,6 +29,7 @@ static struct quic_side *const client = &h3.quic.side[0], *const server = &h3.qu
 
 static struct walk_state {
     struct quic_side *victim, *peer;
+    const struct quic_walk_app *app; /* NULL unless an application makes the victim's calls. */
     bool is_h3, has_dialled;
     void (*on_h3_event)(struct quic_pair *p, unsigned side, const struct gn_qengine_event *event);
     struct edit parameters, mask, replacement;
@@ -117,9 +118,16 @@ static void replay(uint8_t number)
 
 /* ---- The endpoints ---- */
 
+static void inform_app(struct quic_pair *p, unsigned side, const struct gn_qengine_event *e)
+{
+    if (walk.app && walk.victim == &p->side[side])
+        walk.app->on_event(e);
+}
+
 static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine_event *e)
 {
     p->side[side].got_len = 0;
+    inform_app(p, side, e);
     /* A replayed handshake can start a second connection, but the fixture has one engine for each side. */
     if (walk.is_h3 && (side == 0 || (h3.server ? e->conn == h3.at[1].id : e->type == GN_QENGINE_CONNECTED)))
         walk.on_h3_event(p, side, e);
@@ -127,7 +135,11 @@ static void on_event(struct quic_pair *p, unsigned side, const struct gn_qengine
 
 static void dial(void)
 {
-    GN_CHECK((walk.is_h3
+    if (walk.app && walk.victim == client) {
+        walk.app->dial();
+        return;
+    }
+    GN_CHECK((walk.is_h3 || walk.app
                   ? gn_qengine_dial_host(client->q, &client->conn, "localhost", &server->addr, &client->addr, pair->now)
                   : gn_qengine_dial(client->q, &client->conn, gn_qengine_id(server->q), &server->addr, &client->addr,
                                     pair->now)) == GN_OK);
@@ -162,7 +174,7 @@ static void end_faults(void)
 static void get_session_ticket(void)
 {
     end_faults();
-    pair->on_event = NULL;
+    pair->on_event = inform_app;
     dial();
     quic_walk_wait(GN_SECONDS(1));
     close_all();
@@ -193,7 +205,9 @@ static void exchange(unsigned choice)
     const struct quic_side *s = &pair->side[choice % 2U];
     int64_t stream = 0;
 
-    if (walk.is_h3 && h3.client && h3.client->type->capacity(h3.client) > 0)
+    if (walk.app && s == walk.victim)
+        walk.app->exchange(choice);
+    else if (walk.is_h3 && h3.client && h3.client->type->capacity(h3.client) > 0)
         (void)h3_pair_ask(&h3, choice % 2U ? "POST" : "GET", paths[choice % 8U], choice % 2U * (size_t)choice * 100U,
                           NULL);
     else if (!walk.is_h3 && gn_qengine_stream_open(s->q, &stream, s->conn) == GN_OK)
@@ -302,39 +316,56 @@ void quic_walk_step(enum quic_walk_verb verb, uint8_t b, struct gn_slice payload
 void quic_walk_wait(gn_time_us span)
 {
     h3_pair_run(&h3, span);
+    if (walk.app)
+        walk.app->run();
 }
 
-struct quic_walk quic_walk_begin(unsigned arrangement, uint64_t seed)
+struct quic_walk quic_walk_begin_with_app(unsigned arrangement, uint64_t seed, const struct quic_walk_app *app)
 {
     walk = (struct walk_state){.victim = arrangement & QUIC_WALK_SERVER ? server : client,
                                .peer = arrangement & QUIC_WALK_SERVER ? client : server,
+                               .app = app,
                                .is_h3 = arrangement & QUIC_WALK_HTTP3};
+    GN_CHECK(!walk.is_h3 || !app);
     if (walk.is_h3) {
         h3_pair_begin(&h3, seed);
         h3.wanted = 100000;
         h3.is_hostile = true;
+    } else if (app) {
+        h3_pair_begin(&h3, seed); /* Only the credentials are needed. */
+        walk.peer->hold = false;
+        walk.peer->config.accepts_datagrams = true;
     } else {
         memset(&h3, 0, sizeof h3);
         quic_pair_init(pair, seed);
     }
     walk.on_h3_event = pair->on_event;
     quic_pair_start(pair);
+    if (app)
+        app->start(pair, walk.victim == server);
     for (unsigned i = 0; i < 2; i++)
         gn_tls_cred_free(pair->side[i].config.foreign);
     begin_faults();
     return (struct quic_walk){.pair = pair, .victim = walk.victim, .peer = walk.peer};
 }
 
+struct quic_walk quic_walk_begin(unsigned arrangement, uint64_t seed)
+{
+    return quic_walk_begin_with_app(arrangement, seed, NULL);
+}
+
 void quic_walk_end(void)
 {
     end_faults();
     close_all();
-    pair->on_event = NULL;
+    pair->on_event = inform_app;
     walk.victim->got_len = 0;
     dial();
     (void)quic_pair_run(pair, GN_SECONDS(1), NULL);
     (void)quic_pair_send(pair, walk.peer == server, 3000);
     (void)quic_pair_run(pair, GN_SECONDS(1), NULL);
     GN_CHECK(quic_pair_got(pair, walk.victim == server, 3000));
+    if (walk.app)
+        walk.app->stop(3000);
     h3_pair_finish(&h3);
 }

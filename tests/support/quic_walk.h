@@ -47,6 +47,18 @@ struct quic_walk {
 
 /* Creates both endpoints. The result stays valid until quic_walk_end. */
 struct quic_walk quic_walk_begin(unsigned arrangement, uint64_t seed);
+/* An application that runs on the victim's engine, and makes the victim's calls. */
+struct quic_walk_app {
+    void (*start)(struct quic_pair *pair, unsigned side); /* It may restart that side with another configuration. */
+    void (*on_event)(const struct gn_qengine_event *event);
+    void (*run)(void); /* Does the work that the application has put off. */
+    void (*dial)(void);
+    void (*exchange)(unsigned choice);
+    void (*stop)(size_t last_request_len); /* Aborts unless the peer's last stream has arrived with this size. */
+};
+
+/* Works like quic_walk_begin for standard QUIC. `arrangement` must not have QUIC_WALK_HTTP3. */
+struct quic_walk quic_walk_begin_with_app(unsigned arrangement, uint64_t seed, const struct quic_walk_app *app);
 /* Applies one step. `payload` must stay valid until quic_walk_end. */
 void quic_walk_step(enum quic_walk_verb verb, uint8_t b, struct gn_slice payload);
 /* Sends the pending packets, and lets virtual time pass. */

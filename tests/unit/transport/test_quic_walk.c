@@ -1,4 +1,5 @@
-/* tests/unit/transport/test_quic_walk.c - random walks through the steps of quic_walk.h, in all four arrangements.
+/* tests/unit/transport/test_quic_walk.c - random walks through the steps of quic_walk.h, in all four arrangements,
+ * and with an application of <ghostnet/quic.h> in both roles.
  *
  * GN_SEEDS sets the number of walks of each case, and GN_SEED sets the first seed. A crash prints its seed. */
 #include <signal.h>
@@ -9,7 +10,7 @@
 
 #include "base/check.h"
 #include "tests/support/gn_cmocka.h"
-#include "tests/support/quic_walk.h"
+#include "tests/support/quic_walk_app.h"
 
 #define BYTES(text) \
     { \
@@ -102,8 +103,9 @@ static void dial(void)
     quic_walk_step(QUIC_WALK_CONNECT, (uint8_t)gn_rng_below(&rng, 2), gn_slice_of(NULL, 0));
 }
 
-static void walk_seeds(void (*walk)(const struct quic_walk *w))
+static void walk_seeds(void (*walk)(const struct quic_walk *w), const struct quic_walk_app *app)
 {
+    const unsigned arrangements = app ? QUIC_WALK_HTTP3 : QUIC_WALK_ARRANGEMENTS;
     const unsigned long first = number_from("GN_SEED", 0), end = first + number_from("GN_SEEDS", WALKS_DEFAULT);
 
     (void)signal(SIGABRT, report_crash);
@@ -111,7 +113,7 @@ static void walk_seeds(void (*walk)(const struct quic_walk *w))
     for (unsigned long seed = first; seed < end; seed++) {
         (void)snprintf(crash_message, sizeof crash_message, "the walk with GN_SEED=%lu has failed\n", seed);
         gn_rng_init_test(&rng, seed, 2);
-        const struct quic_walk w = quic_walk_begin((unsigned)(seed % QUIC_WALK_ARRANGEMENTS), seed);
+        const struct quic_walk w = quic_walk_begin_with_app((unsigned)(seed % arrangements), seed, app);
 
         walk(&w);
         quic_walk_end();
@@ -150,13 +152,24 @@ static void walk_with_honest_peer(const struct quic_walk *w)
 static void no_walk_of_a_hostile_peer_crashes_an_endpoint_or_spoils_its_next_connection(void **state)
 {
     (void)state;
-    walk_seeds(walk_with_hostile_peer);
+    walk_seeds(walk_with_hostile_peer, NULL);
 }
 
 static void no_walk_through_faults_of_the_network_closes_the_connection(void **state)
 {
     (void)state;
-    walk_seeds(walk_with_honest_peer);
+    walk_seeds(walk_with_honest_peer, NULL);
+}
+
+/* The application's handler has further assertions. */
+static void no_walk_of_a_hostile_peer_breaks_a_promise_of_the_public_interface(void **)
+{
+    walk_seeds(walk_with_hostile_peer, &quic_walk_echo_app);
+}
+
+static void no_walk_through_faults_of_the_network_closes_a_connection_of_the_public_interface(void **)
+{
+    walk_seeds(walk_with_honest_peer, &quic_walk_echo_app);
 }
 
 int main(void)
@@ -164,6 +177,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_walk_of_a_hostile_peer_crashes_an_endpoint_or_spoils_its_next_connection),
         cmocka_unit_test(no_walk_through_faults_of_the_network_closes_the_connection),
+        cmocka_unit_test(no_walk_of_a_hostile_peer_breaks_a_promise_of_the_public_interface),
+        cmocka_unit_test(no_walk_through_faults_of_the_network_closes_a_connection_of_the_public_interface),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
