@@ -87,6 +87,7 @@ nav:
           - docs/recipes/backups.md
           - docs/operate/security.md
           - docs/operate/upgrading.md
+          - docs/operate/earlier-releases.md
           - docs/guides/access.md
           - Reach ssh and other ports: docs/guides/streams.md
           - docs/operate/fleet.md
