@@ -37,12 +37,9 @@ nav:
       - All pages: docs/README.md
       - Changelog: CHANGELOG.md
   - Run a swarm:
-      - Guides:
-          - docs/guides/swarm.md
-          - docs/recipes/fleet.md
-          - docs/recipes/public-node.md
-      - Reference:
-          - docs/reference/swarm.md
+      - docs/guides/swarm.md
+      - docs/recipes/fleet.md
+      - docs/recipes/public-node.md
   - Store keys:
       - Guides:
           - docs/guides/spaces.md
@@ -65,7 +62,6 @@ nav:
           - docs/guides/files.md
           - docs/guides/folders.md
           - docs/recipes/sync-a-folder.md
-          - docs/recipes/send-a-folder.md
           - docs/recipes/distribute-a-release.md
           - docs/recipes/keep-three-copies.md
       - Reference:
@@ -93,7 +89,6 @@ nav:
           - docs/operate/fleet.md
           - docs/operate/network-and-nat.md
           - docs/guides/limits.md
-          - docs/operate/tuning.md
       - Reference:
           - docs/reference/access.md
           - docs/reference/streams.md
@@ -144,7 +139,6 @@ nav:
           - docs/design/architecture.md
           - docs/design/walks.md
           - docs/design/dht.md
-          - docs/design/sizes.md
           - docs/design/transport.md
           - docs/design/http.md
           - docs/design/storage-and-files.md
@@ -169,5 +163,6 @@ nav:
       - Contributing:
           - DEVELOPERS.md
           - docs/TESTING.md
+          - docs/SIZES.md
           - docs/RELEASING.md
           - SECURITY.md

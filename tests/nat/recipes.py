@@ -140,11 +140,6 @@ def the_readme_starts_with_a_transfer_between_two_homes():
     return None
 
 
-def a_folder_is_sent_to_another_network():
-    with Lab("portres/portres", pubs=1) as lab:
-        check_that_bob_receives_the_photos("docs/recipes/send-a-folder.md", lab)
-
-
 def a_folder_is_synced_between_two_homes_without_a_server():
     if why_no_mainline():
         return f"SKIPPED: {why_no_mainline()}"
@@ -212,6 +207,6 @@ def the_guide_to_streams_logs_in_with_ssh():
 
 if __name__ == "__main__":
     enter()
-    main(the_readme_starts_with_a_transfer_between_two_homes, the_readme_shares_a_folder_on_one_lan, a_folder_is_sent_to_another_network,
+    main(the_readme_starts_with_a_transfer_between_two_homes, the_readme_shares_a_folder_on_one_lan,
          a_folder_is_synced_between_two_homes_without_a_server, a_public_node_connects_two_homes_that_have_no_direct_path,
          the_tutorial_works_in_one_lan, the_tutorial_works_in_two_homes, the_guide_to_streams_logs_in_with_ssh)
