@@ -14,7 +14,9 @@ PROGRAM = os.environ.get("GN_PROGRAM", str(ROOT / "build" / "dev" / "ghostnet"))
 SKIP = {".git", "build", "__pycache__"}
 GLOBAL = {"data-dir", "json", "timeout", "quiet", "verbose", "help", "q", "v", "h"}
 LEVELS = {"Errors": "ERROR", "Warnings": "WARN", "Informational events": "INFO", "Debug events": "DEBUG"}
-USER_WORDS_MAX = 26_000
+WORDS_MAX = 151_000  # Release 0.9.0 had 151,020 words.
+PAGE = re.compile(r"(docs/.+|examples/.+|bindings/\w+/README|(?!CHANGELOG)\w+)\.md")
+GENERATED = re.compile(r"\A.*<!-- \S+ generates this page .*|(?<=writes this table\. -->\n\n)(?:\|[^\n]*\n)+", re.S)
 SPAN = re.compile(r"`([^`\n]+)`")
 
 
@@ -170,9 +172,10 @@ def walk_problems(source: str, known: Known) -> list[str]:
 
 
 def length_problems(pages: list[str]) -> list[str]:
-    words = sum(len(page.split()) for page in pages)
-    return [f"the recipes, guides and operate/ have {words} words, expected at most {USER_WORDS_MAX}. "
-            "Move whole sections to the reference."] if words > USER_WORDS_MAX else []
+    """The limit covers all pages together, so moving text cannot satisfy it. Generated pages and tables do not count."""
+    words = sum(len(GENERATED.sub("", page).split()) for page in pages)
+    return [f"the manual has {words} words that no script writes, expected at most {WORDS_MAX}. "
+            "Delete text that is repeated or outdated."] if words > WORDS_MAX else []
 
 
 def main() -> None:
@@ -190,10 +193,14 @@ def main() -> None:
     must_refuse(mentions_in("x.c", '/* docs/protocol/README.md, "Nothing" */', known), "a heading that does not exist")
     must_refuse(level_problems("\n### Errors\n| `a.b` | x |", 'GN_LOG(log, GN_LOG_WARN, "a.b", x);'), "an event with another level")
     must_refuse(walk_problems("host_step host.c", known), "a file's name without its path")
-    must_refuse(length_problems(["word " * USER_WORDS_MAX, "more"]), "too many words")
+    must_refuse(length_problems(["word " * WORDS_MAX, "more"]), "too many words")
+    rows = "| word |\n" * WORDS_MAX
+    must_accept(length_problems([f"<!-- x.py generates this page from y. -->\n{rows}"]), "a generated page")
+    must_accept(length_problems([f"<!-- x.py writes this table. -->\n\n{rows}"]), "a generated table")
+    must_refuse(length_problems([f"<!-- x.py writes this table. -->\n\n| a |\n\n{rows}"]), "text after a generated table")
     must_accept(names_in("x", "`ghostnet kv put --ttl 5m x y | cat`", known), "a command")
     problems, checked = tables(known) + walk_problems(text("docs/design/walks.md"), known), 0
-    problems += length_problems([text(name) for name in names if re.match(r"docs/(recipes|guides|operate)/.*\.md$", name)])
+    problems += length_problems([text(name) for name in names if PAGE.fullmatch(name)])
     for name in names:
         if name.startswith("tests/lint/docs.py") or name.startswith("tests/fuzz/corpus") or name.startswith("tests/vectors"):
             continue
