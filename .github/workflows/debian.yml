@@ -16,7 +16,10 @@ jobs:
       options: --privileged --init # The tests create network namespaces and mount small disks.
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
+      - uses: mamba-org/setup-micromamba@v2 # With micromamba, ./dev installs GCC and CMake.
+        with:
+          init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ./dev demo
       - run: ./dev test
