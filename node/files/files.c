@@ -144,6 +144,7 @@ static void on_files_tick(void *data)
     send_listings_before(f, gn_time_sub(now, LISTING_TIMEOUT));
     more |= gn_files_open_tick(&f->opens);
     more |= gn_files_reader_tick(f->reader);
+    more |= gn_files_entries_tick(&f->entries, now);
     if (more || !gn_list_is_empty(&f->listings))
         gn_files_tick_start(&f->env);
     if (gn_alarm_is_set(&f->tick))
@@ -180,6 +181,7 @@ static void free_files(struct gn_files *f)
 static void destroy_files(void *data)
 {
     struct gn_files *f = data;
+    gn_files_entries_fini(&f->entries);
     gn_files_catalog_finish(f->catalog);
     free_files(f);
 }
@@ -298,6 +300,7 @@ enum gn_err gn_files_new(struct gn_files **out, const struct gn_files_config *co
     gn_alarm_init(&f->tick, &f->group, on_files_tick, f);
     gn_alarm_init(&f->settle, &f->group, on_files_ended, f);
     gn_alarm_init(&f->recheck, &f->group, on_recheck_due, f);
+    gn_files_entries_init(&f->entries, &f->env, f->catalog);
     gn_files_plain_patches_delete(&f->env, f->catalog);
     gn_files_server_start(f->server);
     gn_files_catalog_start(f->catalog);
@@ -562,8 +565,7 @@ void gn_files_api_fetch(void *files, struct gn_api_call *call, const struct gn_a
 
 void gn_files_api_entries(void *files, struct gn_api_call *call, const struct gn_api_entries_request *req)
 {
-    const struct gn_files *f = files;
-    gn_files_entries_list(&f->env, f->catalog, call, req);
+    gn_files_entries_list(&((struct gn_files *)files)->entries, call, req);
 }
 
 void gn_files_api_file_open(void *files, struct gn_api_call *call, const struct gn_api_file_open *req)

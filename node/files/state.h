@@ -2,6 +2,7 @@
 #ifndef GN_NODE_FILES_STATE_H
 #define GN_NODE_FILES_STATE_H
 
+#include "node/files/catalog/entries.h"
 #include "node/files/catalog/folder_stats.h"
 #include "node/files/fetch/download.h"
 #include "node/files/files.h"
@@ -22,6 +23,7 @@ struct gn_files {
     /* Each module may call only the modules above it in this list. */
     struct gn_files_opens opens;
     struct gn_files_catalog *catalog;
+    struct gn_files_entries entries;
     struct gn_files_relocator *relocator;
     struct gn_files_unsharer unsharer;
     struct gn_files_folder_stats *folder_stats;
