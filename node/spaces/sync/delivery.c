@@ -130,7 +130,8 @@ void gn_delivery_store(struct gn_delivery *d, const struct gn_delivery_sink *sin
     struct gn_reader records;
     if (d->items == 0)
         return;
-    if (gn_spaces_store_is_full(store))
+    const bool was_full = gn_spaces_store_is_full(store);
+    if (was_full)
         store_held_deletions(d, sink);
     /* A failed batch may have contained entries that have replaced the other keys of the held batches. */
     enum gn_err err = loss_since(store, d->lost);
@@ -142,7 +143,8 @@ void gn_delivery_store(struct gn_delivery *d, const struct gn_delivery_sink *sin
         sink->judged(sink->owner, err ? err : store_next_record(&records, GN_INTAKE_PINNED, sink));
     }
     gn_spaces_store_unpin(store);
-    if (err)
+    /* A full store has examined the deletions, and must be able to confirm the purge that gives it room. */
+    if (err && !was_full)
         gn_purge_note_unexamined(d->replica);
     gn_delivery_fini(d);
 }
