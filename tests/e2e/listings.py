@@ -73,8 +73,12 @@ def cursor_of_watch(node, query=""):
     """Returns the cursor at which a watch of the space `app` has caught up, or None if the node refuses the watch."""
     connection, response = open_stream(node, "GET", f"/v1/kv/app/watch?mark=1{query}")
     with contextlib.closing(connection), response:
-        events = map(json.loads, response if response.status == 200 else [])
-        return next((event["data"]["cursor"] for event in events if event["type"] == "kv.caught_up"), None)
+        for event in map(json.loads, response if response.status == 200 else []):
+            if "error" in event:  # A purge has overtaken the watch after the start of its response.
+                check("too old" in event["error"]["detail"], event)
+            elif event["type"] == "kv.caught_up":
+                return event["data"]["cursor"]
+        return None
 
 
 def a_page_of_changes_has_the_deletions_and_the_next_cursor():
