@@ -392,9 +392,11 @@ class Shell:
 
 def the_terminal_works_as_without_a_lock() -> None:
     ask = "sh -c 'echo asking; read word; echo got $word'"
+    # A command in a pipeline gets the terminal at its first read. As with `fg`, SIGCONT then discards a simultaneous Ctrl-Z.
+    ask_twice = "sh -c 'read first; echo asking; read word; echo got $word'"
     with voting_members(1) as (node,), contextlib.closing(Shell(node)) as shell:
-        for line in (f"$lock {ask}", f"$lock {ask} | cat"):
-            shell.type(line + "\n", "asking")
+        for line in (f"$lock {ask_twice}", f"$lock {ask_twice} | cat"):
+            shell.type(line + "\nfirst\n", "asking")
             shell.type("\x1a", "Stopped")
             shell.type("fg\n", "echo got")  # The shell prints the job that it continues.
             shell.type("blue\n", "got blue")
