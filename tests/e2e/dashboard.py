@@ -119,8 +119,18 @@ def pages_show_the_true_state_and_change_only_what_the_user_means():
 
 
 @extended
-def pages_show_the_true_state_of_files_folders_and_members():
+def pages_show_the_true_state_of_keys_and_topics():
     return run_data_checks(1)
+
+
+@extended
+def pages_show_the_true_state_of_files_and_folders():
+    return run_data_checks(2)
+
+
+@extended
+def pages_show_the_true_state_of_members_and_devices():
+    return run_data_checks(3)
 
 
 @extended
@@ -165,5 +175,6 @@ def files_come_compressed_and_are_not_sent_twice():
 
 if __name__ == "__main__":
     main(people_click_through_the_dashboard, home_shows_a_swarm_by_its_numbers, pages_show_the_true_state_and_change_only_what_the_user_means,
-         pages_show_the_true_state_of_files_folders_and_members, pages_show_members_that_are_full_cut_off_or_locked_out,
+         pages_show_the_true_state_of_keys_and_topics,
+         pages_show_the_true_state_of_files_and_folders, pages_show_the_true_state_of_members_and_devices, pages_show_members_that_are_full_cut_off_or_locked_out,
          sessions_work_over_https_and_say_why_they_end, files_come_compressed_and_are_not_sent_twice)

@@ -476,11 +476,12 @@ async function aDeviceIsPairedWithACode() {
 
 // One test case with all checks would come too close to its time limit.
 const PARTS = [[aReloadOrAnotherPageKeepsTheSpace, settingAKeyAsksBeforeItReplacesAValue, anImportAsksBeforeItReplacesValues, aBinaryValueIsUploaded,
-  theEditorKeepsUnsavedTextAndLineEndings, omittedFilesStayListedUntilTheShareEnds, anUnsharedFolderCloses, aRevokedTokenLeavesTheScreen,
-  keysCanBeSortedOnAPhone, aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, aLargeBusySpaceIsNotListedAgainAndAgain,
+  theEditorKeepsUnsavedTextAndLineEndings, omittedFilesStayListedUntilTheShareEnds, anUnsharedFolderCloses, aRevokedTokenLeavesTheScreen],
+[keysCanBeSortedOnAPhone, aLongKeyLeavesTheEditorOnTheScreen, aNewNameOrRoleAppearsWithoutAReload, deletedKeysAreNotCounted, aLargeBusySpaceIsNotListedAgainAndAgain,
   latestChangesCoverAllKeys, aReloadKeepsTheReadersOfATopic, aLinkCannotRedirectAMessage],
 [aDoubleClickUnsharesOneItem, rowsKeepTheirOrderUnderThePointer, anExclusionEndsTheEarlierLink, aPatternIsCheckedBeforeTheShare, aCheckNamesChangedFiles,
   aFailedDownloadShowsTheReason, aReloadKeepsTheOpenFolderAndThePeers, largeDirectoriesAreSortedBeforeTheyAreCut,
-  aReloadKeepsTheFolder, theTrashNamesTheMembersThatHaveTheOtherFiles, aReadOnlyTokenIsToldWhatItCannotSee, theNodeDecidesWhetherALimitIsValid,
+  aReloadKeepsTheFolder, theTrashNamesTheMembersThatHaveTheOtherFiles],
+[aReadOnlyTokenIsToldWhatItCannotSee, theNodeDecidesWhetherALimitIsValid,
   aSpaceShowsItsDeciders, aHealthCheckShowsTheReportsAsText, aSpaceShowsItsVotersAndHeldLocks, aNewTokenAppearsWithoutAReload, aFileIsSentWithACode, aDeviceIsPairedWithACode]];
 await runChecks(...PARTS[node.part]);
