@@ -110,13 +110,19 @@ static enum gn_err store_next_record(struct gn_reader *records, enum gn_intake_s
     return sink->store(sink->owner, &in);
 }
 
-/* A full store could never free any room if the values that do not fit kept the deletions out. */
-static void store_held_deletions(const struct gn_delivery *d, const struct gn_delivery_sink *sink)
+/* A full store could never free any room if the values that do not fit kept the deletions out. Returns true if all
+ * deletions were examined. A refusal for lack of room skips the rest of its item. */
+static bool store_held_deletions(const struct gn_delivery *d, const struct gn_delivery_sink *sink)
 {
     struct gn_reader records;
+    bool has_examined_all = true;
     gn_reader_init(&records, gn_buffer_slice(&d->records));
-    while (gn_reader_left(&records) > 0)
-        (void)!store_next_record(&records, GN_INTAKE_DELETIONS, sink); /* The second pass repeats any refusal. */
+    while (gn_reader_left(&records) > 0) {
+        /* The second pass repeats any refusal. */
+        const enum gn_err err = store_next_record(&records, GN_INTAKE_DELETIONS, sink);
+        has_examined_all &= gn_kv_refusal_of(err) != GN_KV_REFUSED_SPACE;
+    }
+    return has_examined_all;
 }
 
 static enum gn_err loss_since(const struct gn_spaces_store *store, uint64_t lost)
@@ -130,9 +136,7 @@ void gn_delivery_store(struct gn_delivery *d, const struct gn_delivery_sink *sin
     struct gn_reader records;
     if (d->items == 0)
         return;
-    const bool was_full = gn_spaces_store_is_full(store);
-    if (was_full)
-        store_held_deletions(d, sink);
+    const bool has_examined_deletions = gn_spaces_store_is_full(store) && store_held_deletions(d, sink);
     /* A failed batch may have contained entries that have replaced the other keys of the held batches. */
     enum gn_err err = loss_since(store, d->lost);
     if (!err)
@@ -143,8 +147,8 @@ void gn_delivery_store(struct gn_delivery *d, const struct gn_delivery_sink *sin
         sink->judged(sink->owner, err ? err : store_next_record(&records, GN_INTAKE_PINNED, sink));
     }
     gn_spaces_store_unpin(store);
-    /* A full store has examined the deletions, and must be able to confirm the purge that gives it room. */
-    if (err && !was_full)
+    /* A full store must be able to confirm the purge that gives it room. */
+    if (err && !has_examined_deletions)
         gn_purge_note_unexamined(d->replica);
     gn_delivery_fini(d);
 }
