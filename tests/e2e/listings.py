@@ -233,9 +233,11 @@ def the_node_remembers_only_the_latest_purged_keys():
 def a_purge_does_not_overtake_a_watch():
     with Swarm() as swarm:
         node, space, keys = start_full_node(swarm)
-        with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "watch", "--space", "app", "--json", "--after", str(cursor_of_watch(node))],
+        with subprocess.Popen([PROGRAM, "--data-dir", node.dir, "kv", "watch", "--space", "app", "--json", "--after", "0"],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as watch:
             try:
+                # A deletion that is purged before the command has connected would rightly make its cursor too old.
+                check(all(watch.stdout.readline() for _ in keys), "the watch has not printed the existing keys")
                 for key in keys[:100]:
                     space.delete(key)
                     line = watch.stdout.readline()
