@@ -78,7 +78,7 @@ struct gn_files_transfer {
     gn_time_us help_at, help_search_at;
 
     bool is_bitmap_new;               /* The catalog did not have the link's bitmap before this transfer. */
-    struct gn_files_folder_job *job;  /* The job stays idle if the content is a single file. */
+    struct gn_files_folder_job *job;  /* Stays idle for a single file, and is NULL after gn_files_transfer_trim. */
     struct gn_files_patch_job *patch; /* NULL unless the transfer has tried to use the link's patch. */
     uint32_t entry;                   /* The index of the entry that was started last. */
     struct gn_files_claim claim;      /* Marks the folder as being fetched, so that its finished files are kept. */
@@ -1414,7 +1414,11 @@ bool gn_files_transfer_trim(struct gn_files_transfer *t)
     gn_alloc_free(t->shared->env->alloc, t->active.files);
     t->providers = NULL;
     t->active.files = NULL;
-    return !gn_files_folder_job_is_busy(t->job);
+    if (t->job && gn_files_folder_job_is_busy(t->job))
+        return false;
+    gn_files_folder_job_free(t->job);
+    t->job = NULL;
+    return true;
 }
 
 void gn_files_transfer_free(struct gn_files_transfer *t)
