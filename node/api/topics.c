@@ -104,7 +104,7 @@ void gn_api_topic_publish(void *node, struct gn_api_call *call, const struct gn_
 /* A space has several gossip topics after a rekey. The last of them is the current one. */
 struct confirmation {
     struct gn_wait wait;
-    const struct gn_topics *topics;
+    struct gn_topics *topics;
     struct gn_id targets[GN_SPACE_TOPICS_TARGETS_MAX];
     uint64_t posted[GN_SPACE_TOPICS_TARGETS_MAX]; /* The messages of each topic that precede the call. */
     size_t len;
@@ -117,6 +117,7 @@ static void check_confirmation(struct gn_wait *w)
     struct confirmation *c = GN_CONTAINER_OF(w, struct confirmation, wait);
     struct gn_api_confirmed result = {};
     for (size_t i = 0; i < c->len; i++) {
+        gn_topics_await_confirmation(c->topics, &c->targets[i]);
         result.unconfirmed += gn_topics_unconfirmed(c->topics, &c->targets[i], c->posted[i]);
         result.evicted = gn_gossip_evicted(gn_topics_gossip(c->topics), &c->targets[i]);
     }

@@ -54,6 +54,7 @@ struct gn_gossip_reader {
     uint32_t needs, first, credit;
     enum gn_gossip_supply supply;
 
+    uint32_t awaited;   /* The neighbour waits for a note with this number, or a higher one. */
     uint32_t start;     /* The neighbour's position while `needs` is 0. */
     uint32_t sent;      /* The next number to send. */
     uint32_t sent_end;  /* The number after the highest frame that was ever sent. */
@@ -109,6 +110,7 @@ struct gn_gossip_feed {
     uint64_t end;               /* The cost of all delivered frames, which is the offset of the next frame. */
     uint32_t posts;             /* The posts of this node in those frames. */
     uint32_t confirmed;         /* The highest number that any neighbour has noted. */
+    uint32_t awaited;           /* This node waits until its neighbours have noted this number. */
     uint32_t released;          /* The frames before this number are in the list `released`, or have been evicted. */
     gn_time_us advanced;        /* The time of the last delivery, or of the feed's creation. */
     gn_time_us turn_at;         /* While a local program is slow, the next frame waits until this time. */

@@ -5,8 +5,7 @@
 #include "base/minmax.h"
 #include "overlay/gossip/outbox.h"
 
-#define PUBLISHER_DELAY GN_MS(20) /* A publisher that stops waits for its notes. */
-#define TAIL_DELAY GN_SECONDS(1)  /* Neighbours keep the end of a busy feed until it is noted. */
+#define TAIL_DELAY GN_SECONDS(1) /* Neighbours keep the end of a busy feed until it is noted. */
 /* No neighbour has frames of a feed that has been idle for this long, so a greeting omits that feed. */
 #define GREETED_FOR GN_SECONDS(2U * GN_GOSSIP_KEPT_S)
 
@@ -75,8 +74,11 @@ void gn_gossip_notes_plan(struct gn_gossip_feed *f)
 {
     GN_GOSSIP_EACH_LINK (i, f->feeds) {
         const struct gn_gossip_reader *r = &f->readers[i];
-        if (r->told < f->next && is_publisher(f, i))
-            gn_gossip_notes_request(f, i, PUBLISHER_DELAY);
+        const bool ends_wait = r->told < r->awaited && r->awaited <= f->next;
+        if (ends_wait)
+            gn_gossip_notes_request(f, i, 0);
+        else if (r->told < f->next && is_publisher(f, i))
+            gn_gossip_notes_request(f, i, GN_GOSSIP_NOTE_DELAY);
         else if (is_uninformed(f, r) && f->feeds->links[i].has_greeted)
             plan_note(f, i, announcement_delay(f->feeds, i));
         if (f->flow.is_busy && r->told < f->next)
@@ -84,6 +86,22 @@ void gn_gossip_notes_plan(struct gn_gossip_feed *f)
         if (f->flow.is_busy) /* In a quiet feed, the neighbour's position may be long out of date. */
             plan_gap_note(f, i);
     }
+}
+
+static bool is_awaited(const struct gn_gossip_feed *f, unsigned link)
+{
+    return gn_gossip_reader_position(&f->readers[link]) < f->awaited;
+}
+
+void gn_gossip_notes_await(struct gn_gossip_feed *f)
+{
+    if (f->awaited == f->next)
+        return;
+    f->awaited = f->next;
+    GN_GOSSIP_EACH_LINK (i, f->feeds)
+        if (is_awaited(f, i))
+            gn_gossip_notes_request(f, i, 0);
+    gn_gossip_feed_wake(f);
 }
 
 /* ---- Writing ---- */
@@ -94,7 +112,8 @@ static struct gn_gossip_note compose_note(const struct gn_gossip_feed *f, unsign
     struct gn_gossip_note note = {.feed = f->key,
                                   .next = f->next,
                                   .first = gap_end_for(f, &f->readers[link]),
-                                  .must_restart = is_source && f->repair.must_restart};
+                                  .must_restart = is_source && f->repair.must_restart,
+                                  .is_waiting = is_awaited(f, link)};
     if (f->flow.is_busy)
         note.supply = is_source ? GN_GOSSIP_SUPPLY_CREDIT : GN_GOSSIP_SUPPLY_NONE;
     if (note.supply == GN_GOSSIP_SUPPLY_CREDIT)
@@ -174,7 +193,7 @@ void gn_gossip_notes_flush(struct gn_gossip_feeds *fs)
 /* A publisher would otherwise report that no neighbour has received its last messages. */
 void gn_gossip_notes_finish(struct gn_gossip_feeds *fs, unsigned link)
 {
-    if (fs->links[link].notes_due <= fs->core->now + PUBLISHER_DELAY)
+    if (fs->links[link].notes_due <= fs->core->now + GN_GOSSIP_NOTE_DELAY)
         flush_link(fs, link);
 }
 
@@ -207,6 +226,7 @@ void gn_gossip_notes_record(struct gn_gossip_feed *f, unsigned link, const struc
     r->first = (uint32_t)gn_max(r->first, note->first);
     r->supply = note->supply;
     r->credit = note->credit;
+    r->awaited = note->is_waiting ? note->next : r->awaited;
     r->sent = (uint32_t)gn_max(gn_gossip_reader_position(r), note->must_restart ? 0 : r->sent);
     if (r->disputed == 0)
         f->confirmed = (uint32_t)gn_max(f->confirmed, gn_min(note->next, f->next));

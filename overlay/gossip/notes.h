@@ -14,6 +14,8 @@ void gn_gossip_notes_request(struct gn_gossip_feed *f, unsigned link, gn_time_us
 void gn_gossip_notes_request_all(struct gn_gossip_feed *f, gn_time_us delay);
 /* Plans the notes that the feed's state calls for. Must be called after the frames have been sent. */
 void gn_gossip_notes_plan(struct gn_gossip_feed *f);
+/* Asks the neighbours to note the feed's present frames as soon as they have them. May be called between steps. */
+void gn_gossip_notes_await(struct gn_gossip_feed *f);
 /* Sends the notes that are due, and sets the topic's timer for the others. */
 void gn_gossip_notes_flush(struct gn_gossip_feeds *fs);
 /* Sends the notes that are due soon on a link that this node is about to end. */

@@ -57,7 +57,8 @@ static struct gn_gossip_note note_of(const uint8_t *action)
                                                  : gossip_puppet_feed(nullptr, session_of(action[1])),
                                   .next = number_of(action[2]),
                                   .supply = (enum gn_gossip_supply)(action[1] / 8U % 3U),
-                                  .must_restart = action[1] >= 128U};
+                                  .must_restart = action[1] >= 128U,
+                                  .is_waiting = action[3] % 2U == 1U};
     note.credit = action[3] == UINT8_MAX ? UINT32_MAX : action[3] * 512U;
     note.first = action[3] % 4U == 0 && number_of(action[3]) <= note.next ? number_of(action[3]) : 0;
     return note;

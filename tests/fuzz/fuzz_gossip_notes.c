@@ -11,7 +11,7 @@
 
 int LLVMFuzzerInitialize(int *, char ***)
 {
-    static const struct gn_gossip_note notes[] = {{.feed = 1, .next = 2},
+    static const struct gn_gossip_note notes[] = {{.feed = 1, .next = 2, .is_waiting = true},
                                                   {.feed = 2, .supply = GN_GOSSIP_SUPPLY_NONE, .must_restart = true},
                                                   {.feed = 3,
                                                    .next = UINT32_MAX,

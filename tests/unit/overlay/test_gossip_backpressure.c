@@ -380,22 +380,52 @@ static void only_own_posts_count_as_unacknowledged(void **state)
     const struct gn_id *peer = &bus.members[2].contact.id;
     (void)state;
     join_three_members();
-    const struct gn_gossip *publisher = bus.members[0].engine;
+    struct gn_gossip *publisher = bus.members[0].engine;
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 2), 2);
     assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 2);
-    gossip_bus_run(&bus, GN_MS(20));
+    gossip_bus_run(&bus, GN_MS(200));
     assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
     set_stream(0, 2, GN_GOSSIP_IN_FULL);
     set_stream(1, 2, GN_GOSSIP_IN_FULL);
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 10), 10);
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_PUBLISH, 5), 5);
     assert_int_equal(publish_kilobytes(1, GN_GOSSIP_IN_POST, 5), 5);
+    gn_gossip_await_acknowledgements(publisher, &bus.topic);
     gossip_bus_run(&bus, GN_MS(20));
     assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, peer), 10);
     assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
     set_stream(0, 2, GN_GOSSIP_IN_ROOM);
     gossip_bus_run(&bus, GN_MS(20));
     assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, peer), 0);
+    gossip_bus_fini(&bus);
+}
+
+static bool count_notes(void *count, size_t, size_t, uint8_t *bytes, size_t)
+{
+    *(unsigned *)count += bytes[0] == GN_GOSSIP_NOTES;
+    return true;
+}
+
+static void acknowledgements_are_collected_unless_the_publisher_waits(void **)
+{
+    unsigned notes = 0;
+    join_two_members();
+    struct gn_gossip *publisher = bus.members[0].engine;
+    bus.meddle = count_notes;
+    bus.meddle_data = &notes;
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 1), 1);
+        gossip_bus_run(&bus, GN_MS(30));
+    }
+    assert_int_equal(notes, 0);
+
+    for (unsigned poll = 0; poll < 3; poll++) {
+        gn_gossip_await_acknowledgements(publisher, &bus.topic);
+        gossip_bus_run(&bus, GN_MS(1));
+        assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
+    }
+    gossip_bus_run(&bus, GN_SECONDS(1));
+    assert_int_equal(notes, 2); /* One is the request, and the other is its answer. */
     gossip_bus_fini(&bus);
 }
 
@@ -448,6 +478,7 @@ int main(void)
         cmocka_unit_test(a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent),
         cmocka_unit_test(a_publisher_without_neighbours_counts_no_evicted_posts),
         cmocka_unit_test(only_own_posts_count_as_unacknowledged),
+        cmocka_unit_test(acknowledgements_are_collected_unless_the_publisher_waits),
         cmocka_unit_test(a_subscriber_that_leaves_at_once_acknowledges_its_last_message),
         cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
     };
