@@ -140,8 +140,8 @@ uint64_t gn_topics_posted(const struct gn_topics *t, const struct gn_id *target)
 /* Returns how many of the first `posted` of these messages no neighbour has acknowledged. Messages that were evicted,
  * or that were published without a neighbour, are not counted. Both results are 0 if the topic is not joined. */
 uint64_t gn_topics_unconfirmed(const struct gn_topics *t, const struct gn_id *target, uint64_t posted);
-/* Asks the neighbours for their acknowledgements, which they otherwise collect for 200 ms. Call this function whenever
- * gn_topics_unconfirmed is polled. */
+/* Asks the neighbours for their acknowledgements, which they may otherwise collect for 200 ms. Call this function
+ * whenever gn_topics_unconfirmed is polled. */
 void gn_topics_await_confirmation(struct gn_topics *t, const struct gn_id *target);
 
 /* Receives the result of gn_topics_post, exactly once, from the event loop. `neighbours` is the number of neighbours

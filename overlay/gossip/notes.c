@@ -5,6 +5,7 @@
 #include "base/minmax.h"
 #include "overlay/gossip/outbox.h"
 
+#define PROMPT_DELAY GN_MS(20)
 #define TAIL_DELAY GN_SECONDS(1) /* Neighbours keep the end of a busy feed until it is noted. */
 /* No neighbour has frames of a feed that has been idle for this long, so a greeting omits that feed. */
 #define GREETED_FOR GN_SECONDS(2U * GN_GOSSIP_KEPT_S)
@@ -70,6 +71,20 @@ static gn_time_us announcement_delay(const struct gn_gossip_feeds *fs, unsigned 
     return (gn_id_cmp(&fs->core->config.self, neighbour_id(fs, link)) < 0 ? 1U : 2U) * GN_GOSSIP_NOTE_DELAY;
 }
 
+/* Only the notes of a stream are collected. A publisher with a small window waits for the note of a round. A single
+ * message can be the last one that this node receives, such as an order to switch the machine off, and its publisher
+ * would then report a loss. */
+static gn_time_us publisher_delay(const struct gn_gossip_feed *f, const struct gn_gossip_reader *r)
+{
+    const struct gn_gossip_kept *unnoted = gn_gossip_log_find(&f->log, r->told);
+    const struct gn_gossip_kept *noted = r->told > 0 ? gn_gossip_log_find(&f->log, r->told - 1U) : nullptr;
+    if (!unnoted || !noted || noted == unnoted)
+        return PROMPT_DELAY;
+    const bool follows_pause = gn_time_sub(unnoted->arrived, noted->arrived) > GN_GOSSIP_NOTE_DELAY;
+    const bool has_round = f->end - unnoted->offset >= GN_GOSSIP_ROUND;
+    return follows_pause || has_round ? PROMPT_DELAY : GN_GOSSIP_NOTE_DELAY;
+}
+
 void gn_gossip_notes_plan(struct gn_gossip_feed *f)
 {
     GN_GOSSIP_EACH_LINK (i, f->feeds) {
@@ -78,7 +93,7 @@ void gn_gossip_notes_plan(struct gn_gossip_feed *f)
         if (ends_wait)
             gn_gossip_notes_request(f, i, 0);
         else if (r->told < f->next && is_publisher(f, i))
-            gn_gossip_notes_request(f, i, GN_GOSSIP_NOTE_DELAY);
+            gn_gossip_notes_request(f, i, publisher_delay(f, r));
         else if (is_uninformed(f, r) && f->feeds->links[i].has_greeted)
             plan_note(f, i, announcement_delay(f->feeds, i));
         if (f->flow.is_busy && r->told < f->next)

@@ -294,6 +294,7 @@ def a_stop_during_an_outage_counts_the_undelivered_messages() -> None:
         subscriber, publisher = swarm.start(3)[1:]
         with subscription(subscriber, "news"):
             await_subscriber(publisher)
+            check(publisher.cli("publish", "news", "--lines", stdin=b"a\n").returncode == 0, "the subscriber has not acknowledged the messages")
         subscriber.kill()
         wait_for("the outage", lambda: not publisher.json("GET", "/v1/topics")["topics"][0]["neighbours"], 90)
         check(publisher.cli("publish", "news", "lost").returncode == 0, "publish has failed")

@@ -383,7 +383,7 @@ static void only_own_posts_count_as_unacknowledged(void **state)
     struct gn_gossip *publisher = bus.members[0].engine;
     assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 2), 2);
     assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 2);
-    gossip_bus_run(&bus, GN_MS(200));
+    gossip_bus_run(&bus, GN_MS(20));
     assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
     set_stream(0, 2, GN_GOSSIP_IN_FULL);
     set_stream(1, 2, GN_GOSSIP_IN_FULL);
@@ -406,7 +406,25 @@ static bool count_notes(void *count, size_t, size_t, uint8_t *bytes, size_t)
     return true;
 }
 
-static void acknowledgements_are_collected_unless_the_publisher_waits(void **)
+static void a_message_after_a_pause_and_a_round_are_acknowledged_promptly(void **)
+{
+    join_two_members();
+    const struct gn_gossip *publisher = bus.members[0].engine;
+    for (unsigned i = 0; i < 2; i++) {
+        gossip_bus_run(&bus, GN_MS(300));
+        assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 1), 1);
+        gossip_bus_run(&bus, GN_MS(20));
+        assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
+    }
+    for (unsigned i = 0; i < 3; i++) { /* The first round makes the feed busy, which is noted at once. */
+        assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 20), 20);
+        gossip_bus_run(&bus, GN_MS(25));
+        assert_in_range(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0, 15);
+    }
+    gossip_bus_fini(&bus);
+}
+
+static void the_notes_of_a_stream_are_collected_unless_the_publisher_waits(void **)
 {
     unsigned notes = 0;
     join_two_members();
@@ -417,7 +435,7 @@ static void acknowledgements_are_collected_unless_the_publisher_waits(void **)
         assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 1), 1);
         gossip_bus_run(&bus, GN_MS(30));
     }
-    assert_int_equal(notes, 0);
+    assert_int_equal(notes, 1); /* Only the first message has followed a pause. */
 
     for (unsigned poll = 0; poll < 3; poll++) {
         gn_gossip_await_acknowledgements(publisher, &bus.topic);
@@ -425,7 +443,7 @@ static void acknowledgements_are_collected_unless_the_publisher_waits(void **)
         assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
     }
     gossip_bus_run(&bus, GN_SECONDS(1));
-    assert_int_equal(notes, 2); /* One is the request, and the other is its answer. */
+    assert_int_equal(notes, 3); /* The repeated calls have caused one request and one answer. */
     gossip_bus_fini(&bus);
 }
 
@@ -478,7 +496,8 @@ int main(void)
         cmocka_unit_test(a_publisher_counts_only_the_evicted_posts_that_no_neighbour_was_sent),
         cmocka_unit_test(a_publisher_without_neighbours_counts_no_evicted_posts),
         cmocka_unit_test(only_own_posts_count_as_unacknowledged),
-        cmocka_unit_test(acknowledgements_are_collected_unless_the_publisher_waits),
+        cmocka_unit_test(a_message_after_a_pause_and_a_round_are_acknowledged_promptly),
+        cmocka_unit_test(the_notes_of_a_stream_are_collected_unless_the_publisher_waits),
         cmocka_unit_test(a_subscriber_that_leaves_at_once_acknowledges_its_last_message),
         cmocka_unit_test(a_returning_member_delivers_only_its_unseen_messages),
     };
