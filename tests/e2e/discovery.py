@@ -225,9 +225,12 @@ def slips_are_refused_and_a_timeout_ends_the_watch():
             check(done.returncode == code and text in done.stderr.decode(), f"{words}: {done}")
         commands = [fleet.watch("exec", node, "echo ran"), fleet.spawn("plain", node, "watch", "fleet/", "--mark")]
         fleet.await_text("exec.out", "ran")
+        put(node, "a")  # The first run needs no event, so only the second one shows that the watch has connected.
+        fleet.await_text("exec.out", "ran", 2)
         fleet.await_text("plain.out", "caught up")
         node.json("DELETE", "/v1/spaces/fleet", expect=(200, 204))
-        check([command.wait(20 * PATIENCE) for command in commands] == [1, 1], "a watch outlives its space")
+        codes = [command.wait(20 * PATIENCE) for command in commands]
+        check(codes == [1, 1], f"the watches have ended with {codes}: {fleet.text('exec.err')} {fleet.text('plain.err')}")
         for text in fleet.text("exec.err"), fleet.text("plain.err"):
             check("has left the space" in text and "stopped" not in text, f"the watch names another cause: {text}")
         node.stop()
