@@ -416,7 +416,7 @@ static void a_message_after_a_pause_and_a_round_are_acknowledged_promptly(void *
         gossip_bus_run(&bus, GN_MS(20));
         assert_int_equal(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0);
     }
-    for (unsigned i = 0; i < 3; i++) { /* The first round makes the feed busy, which is noted at once. */
+    for (unsigned i = 0; i < 3; i++) { /* The first round makes the feed busy, which is noted immediately. */
         assert_int_equal(publish_kilobytes(0, GN_GOSSIP_IN_POST, 20), 20);
         gossip_bus_run(&bus, GN_MS(25));
         assert_in_range(gn_gossip_count_unacknowledged(publisher, &bus.topic, nullptr), 0, 15);

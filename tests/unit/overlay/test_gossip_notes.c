@@ -335,7 +335,8 @@ static void only_the_canonical_form_of_a_note_is_decoded(void **)
     assert_int_equal(decode_note("\x03\x05", 2), GN_E_MALFORMED);
     assert_int_equal(decode_note("\x10\x05\x01", 3), GN_OK);
     assert_int_equal(decode_note("\x10\x05\x00", 3), GN_E_MALFORMED);
-    assert_int_equal(decode_note("\x20\x05", 2), GN_E_MALFORMED);
+    assert_int_equal(decode_note("\x20\x05", 2), GN_OK);
+    assert_int_equal(decode_note("\x40\x05", 2), GN_E_MALFORMED);
     assert_int_equal(decode_note("\x08\x05\x06", 3), GN_E_MALFORMED);
     assert_int_equal(decode_note("\x08\x05\x00", 3), GN_E_MALFORMED);
 }
