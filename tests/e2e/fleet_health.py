@@ -24,11 +24,20 @@ def join_fleet(owner, node, right="write"):
     return ticket["writer"]
 
 
+def await_members(asker, nodes):
+    """A new member can finish its first sync with any member, so the others learn its id and its host name later."""
+    def knows_all():
+        return {node.id for node in nodes} <= {row["id"] for row in health(asker)[1].values() if row["host"]}
+
+    wait_for(f"node {asker.index} to know all members", knows_all, 30)
+
+
 def found_fleet(nodes, **options):
     space = nodes[0].json("POST", "/v1/spaces", {"name": "fleet", **options})["id"]
     put(nodes[0], "fleet", "first", "1")
     for node in nodes[1:]:
         join_fleet(nodes[0], node)
+    await_members(nodes[0], nodes)
     return space
 
 
@@ -275,6 +284,7 @@ def a_host_name_selects_a_member_but_grants_no_access():
         owner, server, twin, _ = (start_on_host(swarm, host) for host in ("a1", "server", "web-1", "web-1"))
         start_on_host(swarm, twin.id[:8])
         found_fleet(swarm.nodes)
+        await_members(twin, swarm.nodes)
         check(set(health(owner, "SERVER", "a1")[1]) == {server.id, owner.id}, "--health")
         for words, node in ((["ping", "server"], server), (["connect", "server"], server), (["ping", twin.id[:8]], twin)):
             check((done := owner.cli(*words)).stdout.decode().startswith(node.id), done)
