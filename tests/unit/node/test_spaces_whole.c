@@ -242,13 +242,15 @@ static uint64_t last_change_of_reader(void)
     return gn_spaces_store_last_change(gn_replica_store(parts(1).replica));
 }
 
-/* Writes twice as many entries as the reader has stored. */
+/* Writes twice as many entries as the reader has stored. The reader can store late, so each step of a sync also writes
+ * two batches. The sender would otherwise catch up. */
 static bool outrun_until_complete(void *first_change)
 {
     const uint64_t stored = last_change_of_reader() - *(const uint64_t *)first_change;
     const unsigned len = 10;
     assert_true(stored < 2000);
-    while (batches_len * len < 100U + 2U * stored)
+    const size_t least = batches_len + (gn_members_at(parts(0).members, 0)->schedule.meeting ? 2U : 0U);
+    while (batches_len < least || batches_len * len < 100U + 2U * stored)
         write_silently(
             (struct batch){.first = (unsigned)batches_len * len % 100U, .len = len, .stride = 1, .value_len = 60000});
     assert_true(sw.members[0].equal < 2);
